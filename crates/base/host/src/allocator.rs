@@ -9,14 +9,14 @@ pub fn release_unused_memory() {
     let _ = unsafe { libc::malloc_trim(0) };
 }
 
-/// Lets the allocator keep up to 64 MiB of freed memory, also of large buffers. Otherwise it returns each buffer to the
+/// Lets the allocator keep up to 256 MiB of freed memory, also of large buffers. Otherwise it returns each buffer to the
 /// system, and the next one costs a fault for each page. For commands, which end soon. Does nothing if the C library
 /// has no such options.
 #[allow(unsafe_code)]
 pub fn keep_freed_memory() {
     #[cfg(target_env = "gnu")]
-    for (option, bytes) in [(libc::M_MMAP_THRESHOLD, 32 << 20), (libc::M_TRIM_THRESHOLD, 64 << 20)] {
+    for (option, value) in [(libc::M_MMAP_MAX, 0), (libc::M_TRIM_THRESHOLD, 256 << 20)] {
         // SAFETY: mallopt takes the allocator's own locks, and refuses a value that is out of range.
-        let _ = unsafe { libc::mallopt(option, bytes) };
+        let _ = unsafe { libc::mallopt(option, value) };
     }
 }

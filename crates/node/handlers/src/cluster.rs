@@ -11,6 +11,7 @@ pub mod envelope;
 pub mod join_cluster;
 pub mod node_state;
 pub mod node_status;
+mod replica_survey;
 pub mod unregister_broker;
 pub mod unregister_controller;
 pub mod update_features;

@@ -73,7 +73,7 @@ impl ClusterStrays {
 }
 
 async fn ask(connections: &BrokerConnections, broker: BrokerId) -> Option<BrokerStrays> {
-    let request = DescribeClusterRequest { include_status: true, ..Default::default() };
+    let request = DescribeClusterRequest { include_status: true, is_brief: true, ..Default::default() };
     let frame = timeout(TIMEOUT, connections.call(broker, &request)).await.ok()??;
     let status = frame.read::<DescribeClusterResponse<'_>>().ok()?.status;
     let strays = status.strays.iter().map(|stray| {

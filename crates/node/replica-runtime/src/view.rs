@@ -193,12 +193,6 @@ impl View {
         partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
     }
 
-    /// Returns the number of logs on this node that wait for a check, after a sign of damage.
-    pub fn unchecked_logs(&self) -> usize {
-        let all = self.topics().flat_map(|topic| topic.open_partitions());
-        all.filter(|open| open.upkeep().awaits_check()).count()
-    }
-
     /// Returns the number of segments on this node that are known to be damaged.
     pub fn damaged_segments(&self) -> usize {
         self.topics().flat_map(|topic| topic.open_partitions()).map(|open| open.reader().damaged_segments()).sum()

@@ -31,10 +31,15 @@ pub fn indented(bytes: &[u8]) -> Option<String> {
 
 /// Returns valid `json` without the white space between its tokens.
 pub fn compact(json: &str) -> String {
-    match memchr::memchr3(b' ', b'\n', b'\t', json.as_bytes()).or_else(|| memchr::memchr(b'\r', json.as_bytes())) {
-        None => json.to_owned(),
-        Some(_) => tokens(json).fold(String::with_capacity(json.len()), |out, token| out + token),
+    let (bytes, mut out, mut kept_from, mut at) = (json.as_bytes(), String::with_capacity(json.len()), 0, 0);
+    while let Some(byte) = bytes.get(at) {
+        if byte.is_ascii_whitespace() {
+            out.push_str(&json[kept_from..at]);
+            kept_from = at + 1;
+        }
+        at += if *byte == b'"' { string_len(&json[at..]).unwrap_or(json.len()) } else { 1 };
     }
+    out + &json[kept_from..]
 }
 
 /// Returns the tokens of valid `json`: each string with its quotes, and every other character but white space.

@@ -12,7 +12,12 @@ use crate::formatting::plural;
 
 /// Returns whether the cluster leaves the replicas that a move adds out of the count.
 pub async fn exempts_adding(admin: &Admin) -> bool {
-    admin.describe_node().await.ok().and_then(|node| node.status).is_some_and(|status| status.exempts_adding_replicas)
+    admin
+        .describe_node_briefly()
+        .await
+        .ok()
+        .and_then(|node| node.status)
+        .is_some_and(|status| status.exempts_adding_replicas)
 }
 
 /// Returns the number of replicas that don't count yet, for each partition that moves.

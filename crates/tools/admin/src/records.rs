@@ -5,5 +5,6 @@ pub mod expression;
 pub mod guess;
 pub mod hex;
 pub mod json;
+pub mod json_input;
 pub mod key_deletion;
 pub mod start_position;

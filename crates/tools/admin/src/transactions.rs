@@ -175,7 +175,7 @@ pub(crate) fn has_stray_state(status: &NodeStatus) -> bool {
 
 async fn is_state_stray(admin: &Admin) -> Result<bool, RequestError> {
     for broker in admin.describe_cluster().await?.brokers {
-        if admin.at(&broker.address).describe_node().await?.status.as_ref().is_some_and(has_stray_state) {
+        if admin.at(&broker.address).describe_node_briefly().await?.status.as_ref().is_some_and(has_stray_state) {
             return Ok(true);
         }
     }

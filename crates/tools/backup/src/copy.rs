@@ -72,9 +72,9 @@ pub async fn copy(
     let (repository, earlier) = opened.map_or_else(|| Repository::create(disk, path, &cluster_id), Ok)?;
     let (admin, progress, number) = (admin.clone(), progress.clone(), repository.begin_run(&earlier)?);
     let run = Arc::new(RunContext { admin, repository: Arc::new(repository), clock, progress, number });
-    let mut jobs = Vec::new();
+    let (mut jobs, continued) = (Vec::new(), continued(&earlier));
     for topic in &source.topics {
-        let continued = continued(&earlier, topic).map(|index| &earlier.topics[index]).filter(|_| !options.anew);
+        let continued = continued.get(&topic.id).map(|index| &earlier.topics[*index]).filter(|_| !options.anew);
         continued.into_iter().try_for_each(|copy| run.repository.check_sizes(copy))?;
         jobs.extend(partition_jobs(&run, topic, continued));
     }

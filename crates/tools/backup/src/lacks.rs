@@ -97,11 +97,10 @@ impl Manifest {
     /// Returns the newest earlier copy with the name of `copy` that has records, if `copy` has none. A copy that a
     /// compaction has superseded doesn't count: its keys were deleted.
     pub(crate) fn in_place_of_empty(&self, copy: &TopicCopy) -> Option<&TopicCopy> {
-        let is_full = |other: &&TopicCopy| {
-            other.name == copy.name && other.first_run < copy.first_run && !other.is_superseded && other.records() > 0
-        };
+        let is_full =
+            |other: &&TopicCopy| other.first_run < copy.first_run && !other.is_superseded && other.records() > 0;
         let is_unexpected = copy.records() == 0 && !deletes_only_processed(&copy.name, |key| copy.config(key));
-        is_unexpected.then(|| self.topics.iter().filter(is_full).max_by_key(|other| other.first_run))?
+        is_unexpected.then(|| self.copies_named(&copy.name).filter(is_full).max_by_key(|other| other.first_run))?
     }
 
     /// Returns the topics of the cluster that have no copy.

@@ -245,6 +245,18 @@ pub(crate) struct Claim {
 }
 
 impl Manifest {
+    /// Puts the copies into the order of their names, and the older ones of a name first.
+    pub(crate) fn sort_topics(&mut self) {
+        self.topics.sort_by(|a, b| (&a.name, a.first_run).cmp(&(&b.name, b.first_run)));
+    }
+
+    /// Returns the copies of the topics that have had `name`.
+    pub(crate) fn copies_named(&self, name: &str) -> impl Iterator<Item = &TopicCopy> {
+        debug_assert!(self.topics.is_sorted_by_key(|copy| &copy.name));
+        let first = self.topics.partition_point(|copy| copy.name.as_str() < name);
+        self.topics[first..].iter().take_while(move |copy| copy.name == name)
+    }
+
     /// Returns the copy that `label` names: `NAME@RUN` as [`TopicCopy::label`] returns it, or `NAME` for the copy of
     /// that topic that was read last.
     pub fn find(&self, label: &str) -> Option<&TopicCopy> {

@@ -6,7 +6,7 @@ use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterRe
 use crate::RequestError;
 
 pub(crate) fn request() -> DescribeClusterRequest {
-    DescribeClusterRequest { include_status: true, ..Default::default() }
+    DescribeClusterRequest { include_status: true, is_brief: true, ..Default::default() }
 }
 
 /// Returns the highest key of Ottla's own APIs in the `result` of the [`request`]; 0 for Apache Kafka.

@@ -91,7 +91,7 @@ impl Survey {
     /// Returns the fenced brokers, unless the internal topic `name`, which the metadata lacks, is known not to exist.
     async fn fenced_if_hidden(&self, name: &str) -> Result<Vec<BrokerId>, RequestError> {
         let client = &self.requests.client;
-        let described = client.admin().describe_node().await?;
+        let described = client.admin().describe_node_briefly().await?;
         let former = described.status.map(|status| status.former_brokers).unwrap_or_default();
         let mut fenced: Vec<BrokerId> =
             described.brokers.iter().filter(|one| one.is_fenced).map(|one| one.broker.id).collect();

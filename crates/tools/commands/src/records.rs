@@ -1,5 +1,4 @@
 //! The commands that write and read records.
 
 pub mod consume;
-pub mod json;
 pub mod produce;

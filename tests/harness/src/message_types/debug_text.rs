@@ -33,7 +33,7 @@ const OUR_FIELDS: [&str; 17] = [
     ", is_doubted: false",
     ", log_epoch: -1",
     ", continued_broker_epoch: -1, applied_metadata: \"\"",
-    ", include_status: false",
+    ", include_status: false, is_brief: false",
     ", is_copy: false, is_repair: false",
     ", is_final: false",
     ", chooses_replication_factor: false",

@@ -23,6 +23,9 @@ pub struct DescribeClusterRequest {
     /// `true` if the response shall contain the extensions of Ottla, such as [`DescribeClusterResponse::status`].
     #[kafka(tag = 20000)]
     pub include_status: bool,
+    /// `true` if the status may lack what takes a look at each replica, such as damage and open transactions.
+    #[kafka(tag = 20001)]
+    pub is_brief: bool,
 }
 
 /// The id and the nodes of the cluster.

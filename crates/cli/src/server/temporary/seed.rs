@@ -9,12 +9,12 @@ use std::io::Read;
 use std::path::Path;
 
 use admin::invalid_input::InvalidInput;
+use admin::records::json_input::fields::{JsonFields, WrittenValue};
+use admin::records::json_input::record::{JsonRecord, VALUE};
+use admin::records::json_input::splitter::{JsonSplitter, JsonText};
 use client::{Admin, Client, Header, NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
 use commands::command_error::CommandError;
 use commands::input::file;
-use commands::records::json::fields::{JsonFields, WrittenValue};
-use commands::records::json::record::{JsonRecord, VALUE};
-use commands::records::json::splitter::{JsonSplitter, JsonText};
 
 /// The size of the largest seed file in bytes. The whole file is checked before a node starts, and so is in memory.
 const LEN_MAX: u64 = 256 << 20;

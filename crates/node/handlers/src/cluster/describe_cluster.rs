@@ -19,6 +19,7 @@ use wire::messages::describe_cluster::{
 use wire::{ApiKey, Array, ErrorCode};
 
 use super::node_status;
+use super::replica_survey::ReplicaSurvey;
 
 /// The `endpoint_type` in DescribeCluster requests and responses that stands for brokers.
 const BROKERS: i8 = 1;
@@ -55,10 +56,14 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         call.respond(outbox, &response);
         return HandlerResult::Done;
     }
-    if query.request.include_status && (query.may(Operation::Describe) || query.may(Operation::ClusterAction)) {
+    if !query.request.include_status || !(query.may(Operation::Describe) || query.may(Operation::ClusterAction)) {
+        query.respond_without_status(call, outbox);
+    } else if query.request.is_brief {
+        let responder = call.responder();
+        responder.send(&query.with_status(call.node, call.view, &responder), outbox);
+    } else {
         return listings::respond(call, outbox, move |node, view, responder| query.with_status(node, view, responder));
     }
-    query.respond_without_status(call, outbox);
     HandlerResult::Done
 }
 
@@ -121,7 +126,7 @@ impl ClusterQuery {
         call.respond(outbox, &DescribeClusterResponse { status, ..response });
     }
 
-    /// Encodes the response with the brokers and the status of this node. Walks all partitions.
+    /// Encodes the response with the brokers and the status of this node.
     fn with_status(&self, node: &Node, view: &View, responder: &Responder) -> EncodedResponse {
         let health = node.cluster.peers.quorum_health(node.clock.monotonic());
         let (overridden, mistakes) = match self.may(Operation::DescribeConfigs) {
@@ -135,13 +140,15 @@ impl ClusterQuery {
         let (cluster, cluster_id) = (ListenerClusterView::new(view, node, self.listener), node.cluster.id.to_string());
         let unlisted = view.image().brokers().filter(|broker| !broker.fenced && cluster.alive(broker.id).is_none());
         let failed = node.partitions.log_dirs.failed_paths();
-        let mut of_tiering = tier_runtime::status::problems(view, &node.partitions.remote_store);
-        of_tiering.extend(tier_runtime::status::topic_without_remote_log(view));
-        let (readable, hidden): (Vec<_>, Vec<_>) =
-            node_status::topics_in_transactions(view).partition(|topic| self.may_read(topic));
+        let survey = (!self.request.is_brief).then(|| ReplicaSurvey::of(view, &node.partitions.remote_store));
+        let (survey, count) = (survey.unwrap_or_default(), |count| i32::try_from(count).unwrap_or(i32::MAX));
+        let (readable, hidden): (Vec<_>, Vec<_>) = survey.in_transactions.iter().partition(|one| self.may_read(one));
         let status = NodeStatus {
             failed_log_dirs: failed.iter().map(String::as_str).collect(),
-            tiering_problems: of_tiering.iter().map(String::as_str).collect(),
+            offline_replicas: count(survey.offline),
+            unchecked_logs: count(survey.unchecked),
+            damaged_segments: count(survey.damaged_segments),
+            tiering_problems: survey.tiering_problems.iter().map(String::as_str).collect(),
             topics_in_transactions: readable.into(),
             has_hidden_transactions: !hidden.is_empty(),
             unlisted_brokers: unlisted.map(|broker| broker.id.0).collect(),

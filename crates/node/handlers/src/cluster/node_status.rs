@@ -1,5 +1,5 @@
-//! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are
-//! offline, its lost records, its clock, its settings that are not in force, and the features that are off.
+//! The status that only a node itself can report to operators: its contact with the quorum, its lost records, its
+//! clock, its settings that are not in force, and the features that are off.
 
 use api::node::Node;
 use config::OverriddenConfigValue;
@@ -7,7 +7,6 @@ use controller_runtime::peers::QuorumHealth;
 use host::{ClockDoubt, absolute};
 use record::Offset;
 use replica_runtime::log_dirs::Stray;
-use replica_runtime::partition::Partition;
 use replica_runtime::view::View;
 use storage::LossKind;
 use wire::messages::describe_cluster::{self, NodeStatus, OverriddenSetting, StatusLoss, StatusStray, StatusVoter};
@@ -127,7 +126,6 @@ pub fn status<'s>(
         observing_controllers: observing.map(voter).collect(),
         cordoned_brokers: cordoned.map(|broker| broker.id.0).collect(),
         former_brokers: former.map(|broker| broker.id.0).collect(),
-        offline_replicas: i32::try_from(view.offline_replicas()).unwrap_or(i32::MAX),
         overridden_settings: overridden.iter().map(setting).collect(),
         exempts_adding_replicas: view.image().exempts_adding_replicas()
             && view.image().brokers().all(|broker| broker.is_ottla()),
@@ -142,9 +140,7 @@ pub fn status<'s>(
         is_metadata_rolled_back: view.is_rolled_back(),
         quarantines: i64::try_from(node.metrics.followers.quarantines()).unwrap_or(i64::MAX),
         denied_transaction_checks: i32::try_from(node.coordinators.transactions.denied_checks()).unwrap_or(i32::MAX),
-        unchecked_logs: i32::try_from(view.unchecked_logs()).unwrap_or(i32::MAX),
         metadata_offset: view.image().end().offset.0,
-        damaged_segments: i32::try_from(view.damaged_segments()).unwrap_or(i32::MAX),
         ..NodeStatus::default()
     }
 }
@@ -158,10 +154,4 @@ fn stray(stray: &Stray) -> StatusStray<'_> {
         size_bytes: i64::try_from(stray.bytes).unwrap_or(i64::MAX),
         is_deleted: stray.is_deleted,
     }
-}
-
-/// Returns the topics in which a transaction is open in a partition that this node leads. Takes no lock of a log.
-pub fn topics_in_transactions(view: &View) -> impl Iterator<Item = &str> {
-    let is_held = |one: &Partition| one.is_led_here() && one.reader().has_open_transaction(one.high_watermark().offset);
-    view.topics().filter(move |topic| topic.open_partitions().any(|one| is_held(one))).map(|topic| &*topic.name)
 }

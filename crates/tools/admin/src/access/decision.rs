@@ -31,7 +31,7 @@ pub async fn decide(admin: &Admin, question: &AccessQuestion) -> Result<Verdict,
     };
     acls.retain(|acl| *acl.principal == *question.principal || *acl.principal == *EVERYBODY);
     // A client that has got the ACLs may describe the cluster, so each node of Ottla tells it its status.
-    let is_ottla = admin.describe_node().await?.status.is_some();
+    let is_ottla = admin.describe_node_briefly().await?.status.is_some();
     let reported = if is_ottla { admin.check_access(std::slice::from_ref(question)).await?.pop() } else { None };
     let is_from_acls_alone = reported.is_none();
     let decision = reported.unwrap_or_else(|| by_acls(acls.iter().filter(|acl| applies_in_kafka(acl)), question));

@@ -37,7 +37,7 @@ impl Connected {
     /// Asks the brokers who is connected. `user` is the user of `admin`, if the caller knows it.
     pub async fn ask(admin: &Admin, user: Option<&str>) -> Result<Connected, RequestError> {
         let everybody = ClientFilter { include_nodes: true, ..ClientFilter::default() };
-        let connections = match admin.describe_node().await?.status {
+        let connections = match admin.describe_node_briefly().await?.status {
             Some(_) => Some(admin.client_monitor().with_patience(TIMEOUT).snapshot(&everybody).await?.connections),
             None => None,
         };

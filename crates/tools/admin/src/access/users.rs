@@ -85,7 +85,7 @@ pub async fn check_passwords(
 /// Returns the stored credentials of all users; `None` if the cluster doesn't give them to this client.
 async fn readable_credentials(admin: &Admin) -> Result<Option<Vec<ScramCredential>>, RequestError> {
     // Asked first, so that no broker logs a denial or an unknown request.
-    if admin.describe_node().await?.status.is_none()
+    if admin.describe_node_briefly().await?.status.is_none()
         || admin.is_unauthorized_on_cluster(Operation::ClusterAction).await?
     {
         return Ok(None);

@@ -222,7 +222,7 @@ async fn count_hidden(survey: &ClusterStatus, topics: &[Topic]) -> usize {
     match hidden(&survey.description) {
         0 => 0,
         // A topic may have been deleted between the status and the list.
-        before => survey.admin.describe_node().await.map_or(before, |node| hidden(&node).min(before)),
+        before => survey.admin.describe_node_briefly().await.map_or(before, |node| hidden(&node).min(before)),
     }
 }
 

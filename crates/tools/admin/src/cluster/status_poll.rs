@@ -145,7 +145,7 @@ impl NodeStatusPoller {
         let at_address = first.brokers.iter().map(|one| &one.broker).find(|broker| broker.address == *address);
         let id = first.status.as_ref().map(|status| status.node).or(at_address.map(|broker| broker.id));
         let id = id.unwrap_or(BrokerId::NONE);
-        self.ask(id, address, true);
+        self.ask_after(ASK_EVERY, id, address, true);
         self.note(id, NodeStatusPollResult::Described(Box::new(first.clone())));
     }
 
@@ -181,6 +181,10 @@ impl NodeStatusPoller {
 
     /// Asks a node again and again, unless that is under way.
     fn ask(&mut self, id: BrokerId, address: &Address, is_expected: bool) {
+        self.ask_after(Duration::ZERO, id, address, is_expected);
+    }
+
+    fn ask_after(&mut self, pause: Duration, id: BrokerId, address: &Address, is_expected: bool) {
         if self.answers.0.contains_key(&id) {
             return;
         }
@@ -190,6 +194,7 @@ impl NodeStatusPoller {
             .insert(id, PolledNode { address: address.clone(), is_expected, answer: NodeStatusPollResult::Pending });
         let (admin, sender) = (self.admin.at(address), self.sender.clone());
         self.tasks.spawn(async move {
+            sleep(pause).await;
             loop {
                 let answer = answer(admin.describe_node().await);
                 // Each attempt with the wrong protocol puts a warning into the node's log.

@@ -52,6 +52,10 @@ impl FileWriter {
                 (Arc::clone(&self.repository), self.partition.topic_id, self.partition.name.partition);
             self.filling = joined(spawn_blocking(move || repository.read_file(topic, index, &small)).await)?;
         }
+        if self.filling.len() >= SMALL_FILE_BYTES as usize && self.filling.capacity() < FILE_BYTES {
+            // Growth by steps would copy the batches several times. Room costs nothing until it is used.
+            self.filling.reserve_exact(FILE_BYTES + SMALL_FILE_BYTES as usize - self.filling.len());
+        }
         self.filling.extend_from_slice(batch);
         if self.filling.len() >= FILE_BYTES { self.begin_write().await } else { Ok(()) }
     }

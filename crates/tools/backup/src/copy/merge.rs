@@ -1,6 +1,6 @@
 //! Decides what a backup contains after a run: which copies continue, which stay beside them, and what is missing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::PathBuf;
 
 use record::{Offset, Timestamp, TopicId};
@@ -44,9 +44,10 @@ pub struct CopiedTopic {
     pub is_recopied: bool,
 }
 
-/// Returns the index in `manifest.topics` of the copy that a run continues for `topic`; `None` for a new topic.
-pub fn continued(manifest: &Manifest, topic: &SourceTopic) -> Option<usize> {
-    manifest.topics.iter().position(|copy| copy.id == topic.id && copy.state != CopyState::Replaced)
+/// Returns the indexes in `manifest.topics` of the copies that a run continues, by the ids of their topics.
+pub fn continued(manifest: &Manifest) -> HashMap<TopicId, usize> {
+    let copies = manifest.topics.iter().enumerate().rev();
+    copies.filter(|(_, copy)| copy.state != CopyState::Replaced).map(|(index, copy)| (copy.id, index)).collect()
 }
 
 /// Returns the report of the run that began at `time` and continues `earlier`. `results` has one entry for each
@@ -70,6 +71,8 @@ pub fn merge(
         }
     }
     manifest.has_limited_rights = warnings.iter().any(|warning| matches!(warning, CopyWarning::LimitedPermissions));
+    let continued = continued(&manifest);
+    let mut earlier_copies: Vec<Option<TopicCopy>> = manifest.topics.drain(..).map(Some).collect();
     let (complete_as_of, foreign_files) = (None, Vec::new());
     let mut report = CopyReport { manifest, topics: Vec::new(), warnings, failures, complete_as_of, foreign_files };
     let (mut results, mut read) = (results.into_iter(), BTreeMap::new());
@@ -78,12 +81,14 @@ pub fn merge(
         match of_topic.into_iter().collect() {
             Ok(partitions) => {
                 let (id, marks) = (topic.id, &high_watermarks[&topic.id]);
-                read.insert(id, add_topic(&mut report, topic, partitions, marks, options.anew));
+                let earlier = continued.get(&id).and_then(|index| earlier_copies[*index].take());
+                read.insert(id, add_topic(&mut report, earlier, topic, partitions, marks, options.anew));
             }
             Err(error) => report.failures.push((topic.name, error)),
         }
     }
-    report.manifest.topics.sort_by(|a, b| (&a.name, a.first_run).cmp(&(&b.name, b.first_run)));
+    report.manifest.topics.extend(earlier_copies.into_iter().flatten());
+    report.manifest.sort_topics();
     note_missing_topics(&mut report, &listed, options);
     let failed = report.failures.iter().map(|(name, _)| name.as_str());
     let settled = offsets::settle(&mut report.manifest, earlier, &read, &high_watermarks, failed.collect());
@@ -94,17 +99,17 @@ pub fn merge(
     report
 }
 
-/// Replaces the earlier copy of `topic` in the manifest by the new copy, which has no offsets of groups yet. If a
-/// partition was copied again, the earlier copy stays in the state [`CopyState::Replaced`].
+/// Adds the new copy of `topic` to the manifest, without offsets of groups yet. It replaces the `earlier` one. If a
+/// partition was copied again, that one stays in the state [`CopyState::Replaced`].
 fn add_topic(
     report: &mut CopyReport,
+    earlier: Option<TopicCopy>,
     topic: SourceTopic,
     partitions: Vec<CopiedPartition>,
     high_watermarks: &[Offset],
     anew: bool,
 ) -> ReadTopic {
     let CopyReport { manifest, topics, warnings, .. } = report;
-    let earlier = continued(manifest, &topic).map(|index| manifest.topics.swap_remove(index));
     let has_fewer_partitions = earlier.as_ref().is_some_and(|earlier| earlier.partitions.len() > partitions.len());
     let is_truncated = has_fewer_partitions || partitions.iter().any(|one| one.restart == Some(Restart::Truncated));
     let is_recopied = anew || is_truncated || partitions.iter().any(|one| one.restart.is_some());

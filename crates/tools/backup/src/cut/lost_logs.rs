@@ -18,7 +18,7 @@ pub async fn read(
     mut required: BTreeSet<BrokerId>,
 ) -> Result<BTreeSet<(TopicPartition, Offset)>, RequestError> {
     let mut lost = BTreeSet::new();
-    for node in admin.describe_node().await?.brokers.iter().filter(|node| !node.is_fenced) {
+    for node in admin.describe_node_briefly().await?.brokers.iter().filter(|node| !node.is_fenced) {
         let Ok(Ok(losses)) = timeout(STATUS_WITHIN, admin.at(&node.broker.address).record_losses()).await else {
             continue;
         };

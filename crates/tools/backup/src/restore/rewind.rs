@@ -112,7 +112,9 @@ impl Rewind {
         topics.iter_mut().filter(|copy| copy.time > self.until && is_later(copy)).for_each(rewind_groups);
         left_out.retain(|name| !topics.iter().any(|copy| copy.state == CopyState::Current && copy.name == *name));
         let (time, schema_topic) = (self.state.time.min(self.until), manifest.schema_topic.clone());
-        Manifest { time, topics, left_out, schema_topic, ..self.state.clone() }
+        let mut rewound = Manifest { time, topics, left_out, schema_topic, ..self.state.clone() };
+        rewound.sort_topics();
+        rewound
     }
 
     /// Gives `copy` the configs, offsets and log start offsets of `old`, its topic's state in the run.

@@ -84,7 +84,7 @@ impl Admin {
         patience: Duration,
     ) -> Result<ClusterEvents, RequestError> {
         let mut tasks = JoinSet::new();
-        let described = self.describe_node().await?;
+        let described = self.describe_node_briefly().await?;
         for RegisteredBroker { broker, is_fenced } in described.brokers {
             let after = if is_fenced { patience.min(FENCED_PATIENCE) } else { patience };
             let (admin, filter) = (self.clone(), filter.clone());

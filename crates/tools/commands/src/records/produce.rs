@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use admin::formatting::{plural, size};
+use admin::records::json_input::splitter::{JsonSplitter, JsonText};
 use admin::schemas::Side;
 use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRecord, SendError};
 use serde_json::{Value, json};
@@ -24,7 +25,6 @@ use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
-use crate::records::json::splitter::{JsonSplitter, JsonText};
 use args::InputForm;
 pub use args::ProduceArgs;
 use delivery_counts::DeliveryCounts;

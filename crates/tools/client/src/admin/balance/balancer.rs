@@ -102,7 +102,7 @@ impl Admin {
         let address = self.client.any_connection().await?.address().clone();
         // Apache Kafka logs an error for each request that it doesn't know. Only Ottla's nodes tell their status, and
         // only to clients that may describe the cluster, so the list of moves shows which of the two is missing.
-        if self.at(&address).describe_node().await?.status.is_none() {
+        if self.at(&address).describe_node_briefly().await?.status.is_none() {
             self.list_reassignments().await?;
             return Err(unsupported().into());
         }
@@ -110,7 +110,7 @@ impl Admin {
         let frame = match self.client.open_connection(&address).await?.call_unlisted(request).await {
             // A node that has stopped closes its connections too, but answers no further request.
             Err(CallError::Closed { .. }) => {
-                self.at(&address).describe_node().await?;
+                self.at(&address).describe_node_briefly().await?;
                 return Err(unsupported().into());
             }
             frame => frame?,

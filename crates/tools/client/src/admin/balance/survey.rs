@@ -48,7 +48,7 @@ pub(super) struct BrokerReport {
 
 impl ClusterSurvey {
     pub(super) async fn take(admin: &Admin) -> Result<ClusterSurvey, RequestError> {
-        let described = admin.describe_node().await?;
+        let described = admin.describe_node_briefly().await?;
         // Teaches the client the addresses of brokers that have joined.
         admin.describe_cluster().await?;
         let mut tasks = JoinSet::new();
@@ -63,7 +63,7 @@ impl ClusterSurvey {
         let named = topics.len() + hidden_topics.len();
         let unnamed_topics = match reports.len() < described.brokers.len() && topics_beyond(named, &described) > 0 {
             // Counted again, because a topic may have been deleted before the listing.
-            true => topics_beyond(named, &described).min(topics_beyond(named, &admin.describe_node().await?)),
+            true => topics_beyond(named, &described).min(topics_beyond(named, &admin.describe_node_briefly().await?)),
             false => 0,
         };
         let with_report = |broker: Broker| {

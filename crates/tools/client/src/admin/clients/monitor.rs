@@ -98,7 +98,7 @@ impl ClientMonitor {
     /// # Errors
     /// No broker has listed the brokers, or the cluster doesn't have the filter's node.
     pub async fn measure(&mut self, filter: &ClientFilter, window: Duration) -> Result<ClientActivity, RequestError> {
-        let mut brokers = self.admin.describe_node().await?.brokers;
+        let mut brokers = self.admin.describe_node_briefly().await?.brokers;
         self.links.retain(|address, _| brokers.iter().any(|one| one.broker.address == *address));
         if let Some(node) = filter.node.filter(|node| brokers.iter().all(|one| one.broker.id != *node)) {
             return Err(ConnectError::UnknownBroker { id: node.0 }.into());
@@ -169,7 +169,7 @@ impl BrokerLink {
                 Ok(frame)
             }
             // A broker that is stopping closes the connection too, but then it responds to no other request either.
-            Err(closed @ CallError::Closed { .. }) if is_new => match admin.at(address).describe_node().await {
+            Err(closed @ CallError::Closed { .. }) if is_new => match admin.at(address).describe_node_briefly().await {
                 Ok(node) if node.status.is_none() => Err(self.mark_unsupported(Instant::now())),
                 _ => Err(unknown(closed)),
             },

@@ -94,7 +94,7 @@ impl Admin {
     /// No broker has listed the brokers.
     pub async fn describe_refusals(&self, patience: Duration) -> Result<RefusedAttempts, RequestError> {
         let mut tasks = JoinSet::new();
-        for RegisteredBroker { broker, is_fenced } in self.describe_node().await?.brokers {
+        for RegisteredBroker { broker, is_fenced } in self.describe_node_briefly().await?.brokers {
             let (admin, after) = (self.clone(), if is_fenced { patience.min(FENCED_PATIENCE) } else { patience });
             tasks.spawn(async move {
                 let asked = timeout(after, admin.refusals_of(broker.id, &broker.address)).await;

@@ -133,8 +133,25 @@ impl Admin {
     /// # Errors
     /// The broker refused or did not respond.
     pub async fn describe_node(&self) -> Result<NodeDescription, RequestError> {
-        let request =
-            DescribeClusterRequest { include_fenced_brokers: true, include_status: true, ..Default::default() };
+        self.describe_node_with(false).await
+    }
+
+    /// Returns the same as [`Admin::describe_node`], at a cost that doesn't grow with the partitions. The status may
+    /// lack offline replicas, damaged segments, unchecked logs, open transactions and faults of tiered storage.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn describe_node_briefly(&self) -> Result<NodeDescription, RequestError> {
+        self.describe_node_with(true).await
+    }
+
+    async fn describe_node_with(&self, is_brief: bool) -> Result<NodeDescription, RequestError> {
+        let request = DescribeClusterRequest {
+            include_fenced_brokers: true,
+            include_status: true,
+            is_brief,
+            ..Default::default()
+        };
         let frame = match self.client.call_any(&request).await {
             Ok(frame) => frame,
             Err(error @ (CallError::Connect(_) | CallError::TimedOut { .. })) => return Err(error.into()),
@@ -168,7 +185,7 @@ impl Admin {
         &self,
         read: fn(&describe_cluster::NodeStatus<'_>) -> T,
     ) -> Result<T, RequestError> {
-        let request = DescribeClusterRequest { include_status: true, ..Default::default() };
+        let request = DescribeClusterRequest { include_status: true, is_brief: true, ..Default::default() };
         let frame = match self.client.call_any(&request).await {
             // The broker isn't Ottla.
             Err(CallError::Unsupported { .. }) => return Ok(T::default()),

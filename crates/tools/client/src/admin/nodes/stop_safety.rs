@@ -72,7 +72,7 @@ impl Admin {
     /// # Errors
     /// The cluster refused, or nobody responded. Whether the stop is safe is unknown then.
     pub async fn stop_blockers(&self, node: Option<BrokerId>) -> Result<Vec<StopBlocker>, RequestError> {
-        let Ok(described) = timeout(ANSWER_WITHIN, self.describe_node()).await else {
+        let Ok(described) = timeout(ANSWER_WITHIN, self.describe_node_briefly()).await else {
             // The next question goes to another broker.
             self.client.back_off().await;
             return Ok(vec![StopBlocker::NoQuorum]);
@@ -111,7 +111,9 @@ impl Admin {
         let mut tasks = JoinSet::new();
         for one in described.brokers.iter().filter(|one| !one.is_fenced) {
             let (id, admin) = (one.broker.id, self.at(&one.broker.address));
-            tasks.spawn(async move { Some((id, timeout(ANSWER_WITHIN, admin.describe_node()).await.ok()?.ok()?)) });
+            tasks.spawn(
+                async move { Some((id, timeout(ANSWER_WITHIN, admin.describe_node_briefly()).await.ok()?.ok()?)) },
+            );
         }
         let mut answers: Vec<(BrokerId, NodeDescription)> = tasks.join_all().await.into_iter().flatten().collect();
         answers.retain(|(id, answer)| {

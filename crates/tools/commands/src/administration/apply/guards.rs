@@ -58,7 +58,7 @@ pub async fn warn_of_hosts(changes: &[Change], admin: &Admin) -> Result<(), Comm
         _ => None,
     });
     let warnings: BTreeSet<String> = warnings.collect();
-    if !warnings.is_empty() && admin.describe_node().await?.status.is_none() {
+    if !warnings.is_empty() && admin.describe_node_briefly().await?.status.is_none() {
         warn(&Vec::from_iter(warnings));
     }
     Ok(())

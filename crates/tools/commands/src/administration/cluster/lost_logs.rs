@@ -53,7 +53,7 @@ impl LostLogs {
 
 /// Returns one of `partitions` that still waits on `node`, or has no leader yet.
 async fn first_unserved(node: &Admin, partitions: &[TopicPartition]) -> Result<Option<TopicPartition>, CommandError> {
-    let status = node.describe_node().await?.status.unwrap_or_default();
+    let status = node.describe_node_briefly().await?.status.unwrap_or_default();
     let mut unserved: BTreeSet<_> = waiting(&status).cloned().collect();
     for topic in node.list_topics().await? {
         let leaderless = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);

@@ -124,7 +124,7 @@ async fn drop_leaders_without_logs(topics: &mut [Topic], brokers: &[Broker], adm
     let leaders: HashSet<BrokerId> = single.map(|one| one.leader).collect();
     for broker in brokers.iter().filter(|broker| brokers.len() > 1 && leaders.contains(&broker.id)) {
         // The request for the offsets reports a node that doesn't answer.
-        let described = timeout(STATUS_WITHIN, admin.at(&broker.address).describe_node()).await;
+        let described = timeout(STATUS_WITHIN, admin.at(&broker.address).describe_node_briefly()).await;
         let status = described.ok().and_then(|described| described.ok()?.status);
         status.iter().for_each(|status| clear_waiting_leaders(status, topics));
     }
@@ -132,7 +132,7 @@ async fn drop_leaders_without_logs(topics: &mut [Topic], brokers: &[Broker], adm
 
 /// Warns and returns `false` if a node says that it has no contact with an active controller.
 async fn check_controller(admin: &Admin) -> bool {
-    let node = admin.describe_node().await.ok();
+    let node = admin.describe_node_briefly().await.ok();
     let Some(warning) = node.as_ref().and_then(outdated_metadata_warning) else { return true };
     // A closed stderr must not end the command.
     let _ = writeln!(io::stderr(), "warning: {warning}: see `ottla cluster`");

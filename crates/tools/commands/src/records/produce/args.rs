@@ -6,6 +6,7 @@ mod tests;
 use std::path::PathBuf;
 
 use admin::invalid_input::InvalidInput;
+use admin::records::json_input::fields::next_text;
 use admin::schemas::Side;
 use client::{Acks, Compression, Partitioner};
 
@@ -13,7 +14,6 @@ use super::encoding::EncodingArgs;
 use super::input_lines::InputLayout;
 use crate::command_error::CommandError;
 use crate::input::key_value::key_value;
-use crate::records::json::fields::next_text;
 
 const EXAMPLES: &str = "\
 Examples:

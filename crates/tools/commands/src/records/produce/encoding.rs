@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use admin::escape::on_one_line;
+use admin::records::json_input::record::UnencodedJson;
 use admin::schemas::{Encoder, Registry, Side};
 use clap::builder::NonEmptyStringValueParser;
 use serde_json::Value;
 
 use crate::command_error::CommandError;
-use crate::records::json::record::UnencodedJson;
 
 /// The options that choose the schemas of keys and values.
 #[derive(Debug, clap::Args)]

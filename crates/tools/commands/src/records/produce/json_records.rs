@@ -1,14 +1,14 @@
 //! The records of `ottla produce --input json`, with the partitions to which they go.
 
+use admin::records::json_input::fields::JsonFields;
+use admin::records::json_input::record::{JsonRecord, only_bytes, take_json};
+use admin::records::json_input::splitter::JsonText;
 use admin::schemas::Side;
 use client::{Admin, PartitionIndex, SendError};
 
 use super::args::ProduceArgs;
 use super::encoding::{RecordEncoders, encode_json};
 use crate::command_error::{CommandError, CommandFailureKind};
-use crate::records::json::fields::JsonFields;
-use crate::records::json::record::{JsonRecord, only_bytes, take_json};
-use crate::records::json::splitter::JsonText;
 
 /// A reader of records that gives each the partition that the options demand.
 pub struct JsonRecordReader<'a> {

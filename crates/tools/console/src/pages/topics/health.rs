@@ -202,7 +202,7 @@ pub async fn moves(call: &Call, topics: &[Topic]) -> Moves {
 
 /// Returns the reason if the node that answers has no contact with an active controller.
 pub async fn outdated_metadata(admin: &Admin) -> Option<Problem> {
-    let node = within(PART_DEADLINE, admin.describe_node()).await.ok()?;
+    let node = within(PART_DEADLINE, admin.describe_node_briefly()).await.ok()?;
     Some(Problem::new(503, sentence(&outdated_metadata_warning(&node)?)).advice("The Cluster page shows the quorum."))
 }
 

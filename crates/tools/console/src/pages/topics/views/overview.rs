@@ -99,7 +99,7 @@ impl View for TopicOverview {
         let (partitions, names) = (partitions_of(&topic), [topic.name.as_str()]);
         let (configs, node, moves, replicas, bounds, page_cache, subjects, of_registry) = tokio::join!(
             lookup::configs(call, &topic.name),
-            within(PART_DEADLINE, admin.describe_node()),
+            within(PART_DEADLINE, admin.describe_node_briefly()),
             health::moves(call, slice::from_ref(&topic)),
             Replicas::load(call, &partitions),
             Bounds::load(&admin, &partitions),

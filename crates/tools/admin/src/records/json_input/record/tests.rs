@@ -1,5 +1,5 @@
 use super::*;
-use crate::records::json::splitter::JsonText;
+use crate::records::json_input::splitter::JsonText;
 
 fn read(json: impl AsRef<[u8]>) -> Result<JsonRecord, InvalidInput> {
     let bytes = json.as_ref().to_vec();

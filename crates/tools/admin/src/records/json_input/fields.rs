@@ -4,13 +4,13 @@
 use std::borrow::Cow;
 use std::fmt::Display;
 
-use admin::invalid_input::InvalidInput;
-use admin::json_layout::compact;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
 
 use super::splitter::JsonText;
+use crate::invalid_input::InvalidInput;
+use crate::json_layout::compact;
 
 /// A JSON value as the input has it. Only strings are decoded.
 pub struct WrittenValue<'t> {
@@ -19,10 +19,6 @@ pub struct WrittenValue<'t> {
     /// The text of the value in the input.
     pub text: &'t str,
 }
-
-/// The content of a string, which is borrowed unless it has escapes.
-#[derive(Deserialize)]
-struct StringContent<'t>(#[serde(borrow)] Cow<'t, str>);
 
 /// The fields of a JSON object. Reading a field removes it, so that the unknown fields remain.
 pub struct JsonFields<'t>(pub Vec<(Cow<'t, str>, WrittenValue<'t>)>);
@@ -127,8 +123,8 @@ fn list<'t, T>(
     [start, end]: [char; 2],
     next_item: impl Fn(&mut &'t str) -> Option<T>,
 ) -> Option<Vec<T>> {
-    let mut items = Vec::new();
     skip(&mut json, start)?;
+    let mut items = Vec::with_capacity(8);
     while skip(&mut json, end).is_none() {
         if !items.is_empty() {
             skip(&mut json, ',')?;
@@ -145,10 +141,14 @@ fn skip(rest: &mut &str, mark: char) -> Option<()> {
 
 fn next_value<'t>(rest: &mut &'t str) -> Option<WrittenValue<'t>> {
     *rest = rest.trim_ascii_start();
-    if !rest.starts_with('"') {
+    let Some(inside) = rest.strip_prefix('"') else {
         return Some(WrittenValue { string: None, text: next_text(rest)? });
-    }
-    let (StringContent(string), text) = next(rest)?;
+    };
+    let plain_len = inside.bytes().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
+    let (string, text) = match inside.as_bytes()[plain_len] {
+        b'"' => (Cow::Borrowed(&inside[..plain_len]), take(rest, plain_len + 2)?),
+        _ => next(rest).map(|(string, text)| (Cow::Owned(string), text))?,
+    };
     Some(WrittenValue { string: Some(string), text })
 }
 
@@ -160,9 +160,13 @@ pub fn next_text<'t>(rest: &mut &'t str) -> Option<&'t str> {
 fn next<'t, T: Deserialize<'t>>(rest: &mut &'t str) -> Option<(T, &'t str)> {
     let mut values = Deserializer::from_str(rest).into_iter::<T>();
     let value = values.next()?.ok()?;
+    Some((value, take(rest, values.byte_offset())?))
+}
+
+fn take<'t>(rest: &mut &'t str, len: usize) -> Option<&'t str> {
     let text;
-    (text, *rest) = rest.split_at_checked(values.byte_offset())?;
-    Some((value, text))
+    (text, *rest) = rest.split_at_checked(len)?;
+    Some(text)
 }
 
 /// Returns the reason why `json`, the content of `text`, is no object.

@@ -3,9 +3,8 @@
 //! The objects may stand one in a line, be indented over several lines, or be the elements of an array. The splitter
 //! checks no syntax. It returns damaged text too, and continues after it, so that each mistake gets its line.
 
-use admin::invalid_input::InvalidInput;
-
 use super::encoding::Utf8Converter;
+use crate::invalid_input::InvalidInput;
 
 /// The length of the longest object in bytes. Brokers take requests of 100 MiB by default, and hexadecimal digits
 /// need two bytes for one.
@@ -75,7 +74,7 @@ impl JsonSplitter {
             if let Some(text) = self.step(*byte) {
                 texts.push(text);
             }
-            rest = if self.state == SplitterState::InString { self.take_content(after) } else { after };
+            rest = self.take_inside(after);
         }
         Ok(texts)
     }
@@ -132,21 +131,32 @@ impl JsonSplitter {
         (self.state == InObject && self.depth == 0).then(|| self.end())
     }
 
-    /// Takes the start of `bytes` that leaves a string open and has no line end, as [`JsonSplitter::step`] would, but
-    /// at once. Returns the rest.
-    fn take_content<'b>(&mut self, bytes: &'b [u8]) -> &'b [u8] {
-        let mut rest = bytes;
+    /// Takes the start of `bytes` that ends neither the object nor the line, as [`JsonSplitter::step`] would, but at
+    /// once. Returns the rest.
+    fn take_inside<'b>(&mut self, bytes: &'b [u8]) -> &'b [u8] {
+        use SplitterState::{InObject, InString};
+        if !matches!(self.state, InObject | InString) || self.text.last_line <= self.line_ends {
+            return bytes;
+        }
+        let (mut rest, mut is_string) = (bytes, self.state == InString);
+        let is_mark = |byte: &u8| matches!(byte, b'"' | b'\\' | b'{' | b'}' | b'[' | b']' | b'\r' | b'\n');
         loop {
-            rest = match rest {
-                [] | [b'"' | b'\r' | b'\n', ..] | [b'\\'] | [b'\\', b'\r' | b'\n', ..] => break,
-                [b'\\', _, after @ ..] | [_, after @ ..] => after,
-            };
+            rest = &rest[rest.iter().position(is_mark).unwrap_or(rest.len())..];
+            match (is_string, rest) {
+                (_, [] | [b'\r' | b'\n', ..]) | (true, [b'\\'] | [b'\\', b'\r' | b'\n', ..]) => break,
+                (false, [b'}' | b']', ..]) if self.depth == 1 => break,
+                (true, [b'\\', ..]) => rest = &rest[1..],
+                (_, [b'"', ..]) => is_string = !is_string,
+                (false, [b'{' | b'[', ..]) => self.depth += 1,
+                (false, [b'}' | b']', ..]) => self.depth -= 1,
+                _ => {}
+            }
+            rest = &rest[1..];
         }
-        let content = &bytes[..bytes.len() - rest.len()];
-        self.text.bytes.extend_from_slice(content);
-        if let Some(&last) = content.trim_ascii_end().last() {
-            self.last_mark = last;
-        }
+        let taken = &bytes[..bytes.len() - rest.len()];
+        self.text.bytes.extend_from_slice(taken);
+        self.last_mark = taken.trim_ascii_end().last().copied().unwrap_or(self.last_mark);
+        self.state = if is_string { InString } else { InObject };
         rest
     }
 

@@ -60,3 +60,18 @@ fn an_object_without_end_is_refused() {
     splitter.text.bytes = vec![0; LEN_MAX + 1];
     assert_eq!(splitter.push(b" "), Err(InvalidInput::new("line 2 is longer than 256 MiB, the limit of this command")));
 }
+
+#[test]
+fn a_chunk_is_split_as_its_single_bytes_are() {
+    let (alphabet, mut random) = (b"{{}}[]\"\"\\\r\n :,a", testkit::Random::new(1));
+    for _ in 0..2_000 {
+        let input = Vec::from_iter((0..40).map(|_| alphabet[random.next_u64() as usize % alphabet.len()]));
+        let [whole, single] = [input.len(), 1].map(|len| {
+            let mut splitter = JsonSplitter::default();
+            let mut texts = Vec::from_iter(input.chunks(len).flat_map(|chunk| splitter.push(chunk).unwrap()));
+            texts.extend(splitter.finish());
+            texts
+        });
+        assert_eq!(whole, single, "{}", input.escape_ascii());
+    }
+}

@@ -1,15 +1,15 @@
 //! [`JsonRecord`]: a record that is read from the JSON that `ottla consume --json` prints, or that people write.
 
-use admin::datetime;
-use admin::invalid_input::InvalidInput;
-use admin::records::hex;
-use admin::schemas::Side;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::{Header, PartitionIndex, ProducerRecord, Timestamp};
 use schema::Framed;
 
 use super::fields::{JsonFields, WrittenValue};
+use crate::datetime;
+use crate::invalid_input::InvalidInput;
+use crate::records::hex;
+use crate::schemas::Side;
 
 /// The names of the fields with a key: as text, in base64, and in hexadecimal digits.
 const KEY: [&str; 3] = ["key", "key_base64", "key_hex"];
