@@ -178,6 +178,21 @@ fn a_busy_client_pauses_until_its_quota_is_removed() {
     assert_eq!([(); 20].map(|()| metadata(&mut connection)), [0; 20]);
 }
 
+#[test(long)]
+fn a_client_pays_for_the_list_of_a_large_cluster_although_no_event_loop_builds_it() {
+    let broker = Broker::own(&WINDOWS);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("wide", 1_000);
+    set(&broker, &["--user", "*", "request_percentage=20"]);
+    let all = MetadataRequest::default().with_topics(None);
+    // Without a decoding of the responses, which would take longer than the broker needs.
+    let mut has_paused = || {
+        connection.send(&framed(3, 1, &all)).unwrap();
+        connection.frame().unwrap()[4..8] != [0; 4]
+    };
+    testkit::wait_until("the client pauses", || (0..500).any(|_| has_paused()));
+}
+
 /// Without logins, nodes and clients are the same user. The quotas here allow nothing at all.
 #[test]
 fn quotas_never_let_nodes_pause() {

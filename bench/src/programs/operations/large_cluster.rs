@@ -29,6 +29,7 @@ pub fn fill(connection: &mut Connection, topics: usize) -> Result<()> {
     let batch = batch::encode(Identity::NONE, &vec![Record::of([0; 100]); BATCH_RECORDS]);
     for topic in (0..read_topics).map(|number| format!("t{number}")) {
         connection.create_topic(&topic, PARTITIONS);
+        (0..PARTITIONS).for_each(|partition| connection.await_leader(&topic, partition));
         for partition in (0..PARTITIONS).flat_map(|partition| [partition; GROUPS_PER_TOPIC]) {
             connection.produce(&topic, partition, batch.clone()).map_err(anyhow::Error::msg)?;
         }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use net::Outbox;
+use net::{DeferredResponse, Outbox};
 use replica_runtime::view::View;
 
 use crate::call::{Call, EncodedResponse, HandlerResult, Responder};
@@ -23,10 +23,29 @@ pub fn respond(
         responder.send(&build(call.node, call.view, &responder), outbox);
         return HandlerResult::Done;
     }
-    let (node, view) = (Arc::clone(call.node), Arc::clone(call.view));
-    let work = move || (build(&node, &view, &responder), responder);
-    let send = |(response, responder): (_, Responder), outbox: &mut Outbox| responder.send(&response, outbox);
-    HandlerResult::Later(call.node.pools.listings.respond(work, send))
+    let work = move |node: &Node, view: &View| (build(node, view, &responder), responder);
+    later(call, work, |(response, responder), _| {
+        DeferredResponse::write(move |outbox| responder.send(&response, outbox))
+    })
+}
+
+/// Runs `work` on the thread for listings, and returns the response that `finish` makes of its result. The time counts
+/// for the client's quota, as that of an event loop does.
+pub fn later<T: Send + 'static>(
+    call: &Call<'_>,
+    work: impl FnOnce(&Node, &View) -> T + Send + 'static,
+    finish: impl FnOnce(T, &Node) -> DeferredResponse + 'static,
+) -> HandlerResult {
+    let (node, view, limits) = (Arc::clone(call.node), Arc::clone(call.view), call.limits());
+    let result = call.node.pools.listings.run(move || {
+        let (began, result) = (node.clock.monotonic(), work(&node, &view));
+        limits.iter().for_each(|limits| _ = limits.was_busy(began));
+        result
+    });
+    let node = Arc::clone(call.node);
+    HandlerResult::Later(Box::pin(async move {
+        result.await.map_or_else(|unfinished| unfinished.close(), |result| finish(result, &node))
+    }))
 }
 
 /// Returns whether the cluster has so many partitions that an event loop must not walk them.

@@ -216,10 +216,11 @@ impl View {
             next.by_name.insert_mut(Arc::clone(&topic.name), Arc::clone(&topic));
             next.by_id.insert_mut(topic.id, topic);
         }
-        if let Some(authorizer) = next.authorizer.as_mut().filter(|_| !Arc::ptr_eq(&self.acls, image.acls())) {
-            image.acls().update(Arc::make_mut(authorizer), &self.acls);
+        // The first view has stored ACLs, which its empty image must not replace.
+        if !Arc::ptr_eq(&self.image, &image) && !Arc::ptr_eq(&self.acls, image.acls()) {
+            next.authorizer.iter_mut().for_each(|rules| image.acls().update(Arc::make_mut(rules), &self.acls));
+            next.acls = Arc::clone(image.acls());
         }
-        next.acls = Arc::clone(image.acls());
         if let Some(delegation) = next.delegation.as_mut().filter(|_| !Arc::ptr_eq(self.image.tokens(), image.tokens()))
         {
             *delegation = Arc::new(delegation.with_tokens(image.tokens()));

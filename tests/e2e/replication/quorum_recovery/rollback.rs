@@ -497,7 +497,10 @@ fn a_kept_result_reaches_adopted_partitions_and_waits_for_no_stray_of_another_to
     node.start_again();
     // The kept commit goes to all partitions, and would end a later transaction there.
     writer.reconnect(Connection::open(&node), Connection::open(&node));
-    assert_eq!(error_name(writer.try_to_add(&[("grown", &[0])])), "ConcurrentTransactions");
+    let is_loaded = |error: &String| error != "CoordinatorLoadInProgress";
+    let error =
+        testkit::wait_for("the load", || Some(error_name(writer.try_to_add(&[("grown", &[0])]))).filter(is_loaded));
+    assert_eq!(error, "ConcurrentTransactions");
     // The stray of the second topic `renewed` stays.
     ["topic adopt grown", ACCEPT_EARLY].into_iter().for_each(|command| succeed(&node, command));
     for (topic, index) in partitions {

@@ -76,7 +76,7 @@ fn a_replay_of_more_partitions_than_the_cache_holds_downloads_each_byte_once() {
     const RECORDS: i64 = 8;
     const VALUE_BYTES: usize = 500_000;
     let store = DirectoryStore::new();
-    let options = store.options(&["ottla.tier.cache.bytes=25165824"]);
+    let options = store.options(&["ottla.tier.cache.bytes=33554432"]);
     let broker = Broker::own(&Vec::from_iter(options.iter().map(String::as_str).chain(["--metrics", "127.0.0.1:0"])));
     let mut connection = Connection::open(&broker);
     connection.create_topic("t", PARTITIONS);
@@ -90,23 +90,24 @@ fn a_replay_of_more_partitions_than_the_cache_holds_downloads_each_byte_once() {
     let mut request = fetch_request("t", 0, 0, 1 << 20).with_min_bytes(1).with_max_wait_ms(500).with_max_bytes(2 << 20);
     let first = request.topics[0].partitions[0].clone();
     request.topics[0].partitions = (0..PARTITIONS).map(|index| first.clone().with_partition(index)).collect();
-    connection.call(FETCH, &request);
-    // A slow consumer: longer than the cache keeps a chunk that its reader has left.
-    std::thread::sleep(std::time::Duration::from_secs(6));
-    testkit::wait_until("all records are read", || {
-        for data in connection.call(FETCH, &request).responses.remove(0).partitions {
-            let (wanted, count) = (&mut request.topics[0].partitions, data.records.unwrap().len() / batch.len());
-            if let Some(at) = wanted.iter().position(|one| one.partition == data.partition_index && count > 0) {
-                wanted[at].fetch_offset += count as i64;
-                wanted[at..].rotate_left(1);
+    let mut read_up_to = |total: i64| {
+        testkit::wait_until("the records are read", || {
+            for data in connection.call(FETCH, &request).responses.remove(0).partitions {
+                let (wanted, count) = (&mut request.topics[0].partitions, data.records.unwrap().len() / batch.len());
+                if let Some(at) = wanted.iter().position(|one| one.partition == data.partition_index && count > 0) {
+                    wanted[at].fetch_offset += count as i64;
+                    wanted[at..].rotate_left(1);
+                }
             }
-        }
-        request.topics[0].partitions.iter().all(|one| one.fetch_offset == RECORDS)
-    });
-    let (_, page) = get(&address_in(&broker.stderr()).unwrap(), "/metrics");
-    let downloaded = page.lines().find_map(|line| line.strip_prefix("ottla_tier_download_bytes_total ")).unwrap();
-    let times = downloaded.parse::<f64>().unwrap() / (f64::from(PARTITIONS) * RECORDS as f64 * VALUE_BYTES as f64);
-    assert!((1.0..1.2).contains(&times), "each byte was downloaded {times} times");
+            request.topics[0].partitions.iter().map(|one| one.fetch_offset).sum::<i64>() >= total
+        });
+        let (_, page) = get(&address_in(&broker.stderr()).unwrap(), "/metrics");
+        let bytes = page.lines().find_map(|line| line.strip_prefix("ottla_tier_download_bytes_total ")).unwrap();
+        bytes.parse::<usize>().unwrap() / (RECORDS as usize * VALUE_BYTES)
+    };
+    let begun = read_up_to(RECORDS);
+    assert!(begun < 8, "the chunks of {begun} partitions leave no room for other readers");
+    assert_eq!(read_up_to(i64::from(PARTITIONS) * RECORDS), PARTITIONS as usize);
 }
 
 #[test(long)]

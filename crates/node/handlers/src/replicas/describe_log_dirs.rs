@@ -68,21 +68,23 @@ pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut
         let described = if has_compaction { with_compaction(described, partition) } else { described };
         with_followers(described, partition, now)
     };
+    // Here, because the thread for listings must never wait for a disk.
+    let volumes: Vec<_> = call.node.partitions.log_dirs.all().iter().map(|dir| volume_bytes(dir)).collect();
     let sized = move |partition: &Partition| with_progress(log(partition), partition);
     if request.topics.is_none() && !request.include_cache {
         return listings::respond(call, outbox, move |node, view, responder| {
-            encode(responder, &describe(requested_dirs(node, view, None), sized))
+            encode(responder, &describe(requested_dirs(node, view, None), sized), &volumes)
         });
     }
     let (dirs, responder) = (requested_dirs(call.node, call.view, requested_topics(&request)), call.responder());
     if !request.include_cache {
-        responder.send(&encode(&responder, &describe(dirs, sized)), outbox);
+        responder.send(&encode(&responder, &describe(dirs, sized), &volumes), outbox);
         return HandlerResult::Done;
     }
     let work = move || {
         let mut budget = PageCacheQueryBudget(SEGMENTS_MAX);
         let dirs = describe(dirs, |partition| with_progress(log_with_cache(partition, &mut budget), partition));
-        (encode(&responder, &dirs), responder)
+        (encode(&responder, &dirs, &volumes), responder)
     };
     let send = |(response, responder): (_, Responder), outbox: &mut Outbox| responder.send(&response, outbox);
     HandlerResult::Later(call.node.pools.page_cache_queries.respond(work, send))
@@ -165,13 +167,26 @@ fn describe(dirs: Vec<LogDirToDescribe>, mut log: impl FnMut(&Partition) -> Desc
     dirs.into_iter().map(describe).collect()
 }
 
-fn encode(responder: &Responder, dirs: &[DescribedLogDir]) -> EncodedResponse {
+/// Returns the size of the volume of `dir` and its free space, each -1 if it is unknown.
+fn volume_bytes(dir: &LogDir) -> [i64; 2] {
+    if dir.failed() {
+        return [-1; 2];
+    }
+    [dir.disk().total_bytes(dir.path()), dir.disk().available_bytes(dir.path())].map(|bytes| bytes.map_or(-1, signed))
+}
+
+fn encode(responder: &Responder, dirs: &[DescribedLogDir], volumes: &[[i64; 2]]) -> EncodedResponse {
     let paths: Vec<String> = dirs.iter().map(|dir| absolute(dir.requested.dir.path())).collect();
-    let results = dirs.iter().zip(&paths).map(|(dir, path)| result(dir, path)).collect();
+    let results =
+        dirs.iter().zip(&paths).zip(volumes).map(|((dir, path), volume)| result(dir, path, *volume)).collect();
     responder.encode(&DescribeLogDirsResponse { results: Array::Vec(results), ..Default::default() })
 }
 
-fn result<'d>(DescribedLogDir { requested, topics }: &'d DescribedLogDir, path: &'d str) -> DescribeLogDirsResult<'d> {
+fn result<'d>(
+    DescribedLogDir { requested, topics }: &'d DescribedLogDir,
+    path: &'d str,
+    [total_bytes, usable_bytes]: [i64; 2],
+) -> DescribeLogDirsResult<'d> {
     let LogDirToDescribe { dir, is_cordoned, topics: requested } = requested;
     let result = DescribeLogDirsResult { log_dir: path, is_cordoned: *is_cordoned, ..Default::default() };
     if dir.failed() {
@@ -181,13 +196,7 @@ fn result<'d>(DescribedLogDir { requested, topics }: &'d DescribedLogDir, path: 
         .iter()
         .zip(topics)
         .map(|(topic, partitions)| DescribeLogDirsTopic { name: &topic.name, partitions: partitions.clone().into() });
-    let volume_bytes = |bytes: std::io::Result<u64>| bytes.map_or(-1, signed);
-    DescribeLogDirsResult {
-        topics: topics.collect(),
-        total_bytes: volume_bytes(dir.disk().total_bytes(dir.path())),
-        usable_bytes: volume_bytes(dir.disk().available_bytes(dir.path())),
-        ..result
-    }
+    DescribeLogDirsResult { topics: topics.collect(), total_bytes, usable_bytes, ..result }
 }
 
 fn log(partition: &Partition) -> DescribedLog {

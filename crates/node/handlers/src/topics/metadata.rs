@@ -9,7 +9,6 @@ mod auto_create;
 mod response;
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use api::call::{Call, HandlerResult, directions};
 use api::listener_view::ListenerClusterView;
@@ -50,15 +49,11 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
 
 /// Responds with all topics of a large cluster, away from the event loop.
 fn list_all(call: &Call<'_>, query: MetadataQuery) -> HandlerResult {
-    let (node, view) = (Arc::clone(call.node), Arc::clone(call.view));
-    let listed = call.node.pools.listings.run(move || (query.answer(&node, &view, &[]), query));
-    let node = Arc::clone(call.node);
-    HandlerResult::Later(Box::pin(async move {
-        match listed.await {
-            Ok((answer, query)) => directions(&node, move |outbox| query.send(answer, outbox)),
-            Err(unfinished) => unfinished.close(),
-        }
-    }))
+    listings::later(
+        call,
+        move |node, view| (query.answer(node, view, &[]), query),
+        |(answer, query), node| directions(node, move |outbox| query.send(answer, outbox)),
+    )
 }
 
 /// Returns the topics that a Metadata request names, each once; `None` for all topics. Version 0 cannot send a null

@@ -186,10 +186,22 @@ impl FullFetchPartitions {
     /// Makes one attempt to read the partitions that are not idle.
     /// Returns `None` when a read would have blocked on the disk.
     pub fn read(&mut self, sender: &FetchRequester, limits: &FetchLimits, mode: ReadMode) -> Option<FullFetchRead> {
+        let first = self.read_from(FetchReadTotals::default(), sender, limits, mode)?;
+        let Some(totals) = first.totals.insisting() else { return Some(first) };
+        self.read_from(totals, sender, limits, mode)
+    }
+
+    fn read_from(
+        &mut self,
+        totals: FetchReadTotals,
+        sender: &FetchRequester,
+        limits: &FetchLimits,
+        mode: ReadMode,
+    ) -> Option<FullFetchRead> {
         self.take_changes();
         // The limit of the response is spent in the order of the request.
         self.unsettled.sort_unstable();
-        let mut result = FullFetchRead { parts: SmallVec::new(), totals: FetchReadTotals::default() };
+        let mut result = FullFetchRead { parts: SmallVec::new(), totals };
         let mut needs_disk = false;
         let FullFetchPartitions { topics, named, unsettled, watched, changes, .. } = self;
         unsettled.retain(|&place| {

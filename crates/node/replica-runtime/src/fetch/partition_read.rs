@@ -21,7 +21,7 @@ use crate::view::{HostedTopic, View};
 pub const TOPIC_IDS_FROM: i16 = 13;
 /// The first version of Fetch in which consumers may read from followers (KIP-392).
 const READS_FROM_FOLLOWERS_FROM: i16 = 11;
-/// The number of partitions for which a fetch starts downloads from tiered storage however full the cache is.
+/// The number of partitions for which a fetch without records starts downloads, however full the cache is.
 const DEMANDED_DOWNLOADS_MAX: usize = 2;
 
 /// The name or the id of a topic, as the fetch request gives it.
@@ -142,6 +142,8 @@ pub struct FetchReadTotals {
     is_urgent: bool,
     /// The number of partitions whose records must come from tiered storage or from a repair.
     awaited: usize,
+    /// `true` in the attempt that follows one without any records; see [`FetchReadTotals::insisting`].
+    insists: bool,
     /// `true` when a follower gets to know a higher high watermark or log start offset.
     has_offsets: bool,
 }
@@ -381,7 +383,8 @@ impl PartitionFetchRequest {
         let ReadAttemptOptions { sender, position: hint, max_bytes, before, mode, .. } = *options;
         // Only the first batch of the whole response may exceed the limits (KIP-74).
         let at_least_one_batch = before.bytes == 0;
-        let demand = if before.awaited < DEMANDED_DOWNLOADS_MAX { Demand::Now } else { Demand::Spare };
+        let demand =
+            if before.insists && before.awaited < DEMANDED_DOWNLOADS_MAX { Demand::Now } else { Demand::Spare };
         let (purpose, verification) = (sender.purpose(), self.verification);
         // A follower also refuses a wrong leader epoch. The read below can't end on an event loop, so this is reached.
         if verification == Verification::All && self.end == ReadUpperBound::LogEnd && mode == ReadMode::MayBlock {
@@ -655,6 +658,12 @@ impl From<IdleRead> for PartitionRead {
 }
 
 impl FetchReadTotals {
+    /// Returns the totals with which a second attempt begins, if the one with these totals has only found records to
+    /// wait for. It starts downloads for which the cache has no room to spare.
+    pub(super) fn insisting(&self) -> Option<FetchReadTotals> {
+        self.awaits_download().then(|| FetchReadTotals { insists: true, ..FetchReadTotals::default() })
+    }
+
     /// Adds the bytes and the error of one partition's read to the totals of the read attempt. `max_bytes` is the limit
     /// that the partition was read with.
     pub fn add(&mut self, request: &PartitionFetchRequest, read: &PartitionRead, max_bytes: u32) {

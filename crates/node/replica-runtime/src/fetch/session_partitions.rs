@@ -292,9 +292,22 @@ impl SessionPartitions {
         limits: &FetchLimits,
         mode: ReadMode,
     ) -> FetchSessionRead {
+        let first = self.read_from(FetchReadTotals::default(), view, sender, limits, mode);
+        let Some(totals) = first.totals.insisting().filter(|_| !first.needs_disk) else { return first };
+        self.read_from(totals, view, sender, limits, mode)
+    }
+
+    fn read_from(
+        &mut self,
+        totals: FetchReadTotals,
+        view: &View,
+        sender: &FetchRequester,
+        limits: &FetchLimits,
+        mode: ReadMode,
+    ) -> FetchSessionRead {
         self.enqueue_changed();
         let parts = Vec::with_capacity(self.queue.len());
-        let mut result = FetchSessionRead { parts, totals: FetchReadTotals::default(), needs_disk: false };
+        let mut result = FetchSessionRead { parts, totals, needs_disk: false };
         // Bounded by the present length, because partitions return to the end of the queue.
         for _ in 0..self.queue.len() {
             let Some(number) = self.queue.pop_front() else { break };

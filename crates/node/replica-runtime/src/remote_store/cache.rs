@@ -1,11 +1,11 @@
 //! The parts that readers have asked for: queued, downloaded, or failed.
 //!
 //! Readers share a download, and it outlives the fetch that has begun it. Downloads take their turns in order, and wait
-//! for room. A chunk stays while its reader asks for it, so more readers than the cache holds slow each other down, but
-//! don't take away each other's chunks.
+//! for room. A new part stays until it is read or a few seconds have passed, so more readers than the cache holds slow
+//! each other down, but don't take away each other's parts.
 //!
 //! A consumer takes a part of a chunk from each of its partitions in turn, and they may be far more than the cache
-//! holds. So once unread chunks fill half of it, only the first partitions of a fetch start downloads. The consumer
+//! holds. So once unread chunks fill half of it, only a fetch that gets no records at all starts downloads. The consumer
 //! then finishes the chunks that it has begun.
 
 use std::collections::HashMap;
@@ -20,8 +20,6 @@ use super::lazy_pool::LazyPool;
 
 /// The time for which a downloaded part waits for its reader although others need its room.
 const GRACE: Duration = Duration::from_secs(5);
-/// The time after its download from which a chunk gives way to others, even if a reader keeps asking for it.
-const GRACE_MAX: Duration = Duration::from_secs(60);
 /// The time after its last use at which a consumed part goes. The kernel writes files to the disk only after 30 s.
 const IDLE: Duration = Duration::from_secs(20);
 /// The time for which any other part waits for its reader, who may poll once in `max.poll.interval.ms`.
@@ -31,7 +29,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const ROOM_POLL: Duration = Duration::from_millis(50);
 /// The largest number of unfinished downloads. Further readers ask again with their next fetch.
 const QUEUED_MAX: usize = 2048;
-/// The number of unfinished downloads from which a fetch starts only those of its first partitions.
+/// The number of unfinished downloads from which only a fetch without records starts further ones.
 const QUEUED_FOR_SPARE: usize = 64;
 /// The number of unfinished downloads from which nobody reads ahead.
 const QUEUED_FOR_READ_AHEAD: usize = 20;
@@ -40,7 +38,7 @@ const QUEUED_FOR_READ_AHEAD: usize = 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demand {
     Now,
-    /// The reader needs the part, but waits for others already. It gets the part only if the cache has room to spare.
+    /// The reader needs the part, but may have other records to read. It gets the part only if the cache has room to spare.
     Spare,
     /// The reader will probably need the part. It gets it only if that delays nobody.
     Ahead,
@@ -69,8 +67,6 @@ struct State {
     /// The sum of the weights.
     weight: u64,
     queued: usize,
-    /// The time at which any reader has last asked for a part.
-    asked_at: Duration,
     /// The last time at which a reader got no spare room.
     crowded_at: Option<Duration>,
 }
@@ -95,7 +91,6 @@ impl Cache {
     /// Notes that a reader wants `part`. `waker` is woken when a download for which the reader waits has ended.
     pub fn request(&self, part: Part, demand: Demand, waker: &Waker) -> Request {
         let (now, state) = (self.clock.monotonic(), &mut *self.state.lock());
-        state.asked_at = now;
         if !state.entries.contains_key(&part) && !self.admits(state, part, demand) {
             return Request::Noted;
         }
@@ -156,24 +151,17 @@ impl Cache {
         // Declared first, so that their files are closed after the lock is released.
         let mut evicted = Vec::new();
         let mut state = self.state.lock();
-        let mut asked_at = Duration::ZERO;
         while state.weight > 0 && state.weight.saturating_add(weight) > self.capacity {
             let now = self.clock.monotonic();
-            let may_go = |other: &Part, entry: &Entry| match (&entry.result, other) {
+            let may_go = |entry: &Entry| match &entry.result {
                 // Simulated time doesn't pass while a thread waits.
-                (Some((Ok(_), _)), _) if entry.is_consumed || self.clock.simulated().is_some() => true,
-                // The grace doesn't pass while nobody asks, so a slow consumer keeps its chunks between two fetches.
-                (Some((Ok(_), at)), Part::Chunk(..)) => asked_at >= entry.used_at + GRACE || now >= *at + GRACE_MAX,
-                (Some((Ok(_), at)), _) => now >= *at + GRACE,
+                Some((Ok(_), at)) => entry.is_consumed || now >= *at + GRACE || self.clock.simulated().is_some(),
                 _ => false,
             };
-            let spare = state.entries.iter().filter(|(other, entry)| may_go(other, entry));
-            if let Some((&victim, _)) = spare.min_by_key(|(_, entry)| (!entry.is_consumed, entry.used_at)) {
-                evicted.push(state.remove(victim));
-            } else {
-                // Taken before the wait, in which the fetch that is asking now reaches its other partitions.
-                asked_at = state.asked_at;
-                self.freed.wait_for(&mut state, ROOM_POLL);
+            let spare = state.entries.iter().filter(|(_, entry)| may_go(entry));
+            match spare.min_by_key(|(_, entry)| (!entry.is_consumed, entry.used_at)) {
+                Some((&victim, _)) => evicted.push(state.remove(victim)),
+                None => _ = self.freed.wait_for(&mut state, ROOM_POLL),
             }
         }
         state.queued_entry(part).weight = weight;

@@ -208,8 +208,6 @@ impl LineProducerTask<'_> {
             self.sent.hand_over().await;
             self.read += chunk.len() as u64;
             self.progress.show(self.read, self.lines);
-            // Lets the other tasks notice signals and failures, even if input is always available.
-            tokio::task::yield_now().await;
         }
         self.send_objects(&splitter.finish(), json, &headers).await?;
         splitter.check_end().map_err(CommandError::failed)

@@ -12,6 +12,9 @@ use super::splitter::JsonText;
 use crate::invalid_input::InvalidInput;
 use crate::json_layout::compact;
 
+/// The white space of JSON, which has no form feed.
+const WHITE_SPACE: [char; 4] = [' ', '\t', '\r', '\n'];
+
 /// A JSON value as the input has it. Only strings are decoded.
 pub struct WrittenValue<'t> {
     /// The content of a string; `None` for another value.
@@ -135,12 +138,12 @@ fn list<'t, T>(
 }
 
 fn skip(rest: &mut &str, mark: char) -> Option<()> {
-    *rest = rest.trim_ascii_start().strip_prefix(mark)?;
+    *rest = rest.trim_start_matches(WHITE_SPACE).strip_prefix(mark)?;
     Some(())
 }
 
 fn next_value<'t>(rest: &mut &'t str) -> Option<WrittenValue<'t>> {
-    *rest = rest.trim_ascii_start();
+    *rest = rest.trim_start_matches(WHITE_SPACE);
     let Some(inside) = rest.strip_prefix('"') else {
         return Some(WrittenValue { string: None, text: next_text(rest)? });
     };

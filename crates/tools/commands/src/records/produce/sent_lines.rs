@@ -12,7 +12,7 @@ use crate::command_error::CommandError;
 /// The largest number of lines without a result. Further lines are sent when the oldest have one.
 const UNCOUNTED_MAX: usize = 1 << 17;
 /// The largest number of lines that travel together.
-const GROUP_MAX: usize = 1 << 10;
+const GROUP_MAX: usize = 256;
 
 /// A line of the input, with the pending delivery of its record or the reason why it wasn't sent.
 pub struct ProducedInputLine {
@@ -53,10 +53,12 @@ impl SentLines {
         self.group.len() >= GROUP_MAX
     }
 
-    /// Gives the lines so far to the counting task, and waits while too many lack a result.
+    /// Gives the lines so far to the counting task, and waits while too many lack a result. Always lets other tasks run,
+    /// so that a failure or a signal stops the sending soon.
     pub async fn hand_over(&mut self) {
         let count = self.send_group();
         self.room.acquire_many(count as u32).await.expect("nobody closes the semaphore").forget();
+        tokio::task::yield_now().await;
     }
 
     fn send_group(&mut self) -> usize {
@@ -86,5 +88,19 @@ impl UncountedLines {
         let group = self.groups.recv().await?;
         self.room.add_permits(group.len());
         Some(group)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_counting_task_gets_its_turn_although_there_is_room() {
+        let (mut sent, uncounted) = channel();
+        sent.push(ProducedInputLine { number: 1, len: 0, is_object: false, delivery: Err(CommandError::failed("no")) });
+        assert!(sent.hand_over().now_or_never().is_none() && uncounted.has_more());
     }
 }

@@ -64,3 +64,8 @@ fn each_mistake_is_named() {
     assert!(read(b"{\"value\":\"gr\xfc\xdf\"}").unwrap_err().to_string().contains("not UTF-8"));
     assert!(read(format!("{{\"value\":{}}}", "[".repeat(100_000))).unwrap_err().to_string().contains("recursion"));
 }
+
+#[test]
+fn a_form_feed_is_no_white_space() {
+    assert!(read("{\"value\":\x0c\"a\"}").unwrap_err().to_string().starts_with("invalid JSON at byte 10"));
+}
