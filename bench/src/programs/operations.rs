@@ -14,6 +14,7 @@ mod segments;
 use std::path::PathBuf;
 
 use anyhow::Result;
+use clap::ValueEnum as _;
 
 use crate::results::Recorder;
 use crate::servers::broker_process::Setup;
@@ -55,21 +56,16 @@ pub struct Options {
 /// Runs the parts that `options` select, each with new brokers for each size.
 pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<()> {
     allow_descriptors()?;
-    let is_wanted = |part| options.only.is_empty() || options.only.contains(&part);
-    for size in [Size::Usual, Size::TenTimes] {
+    let parts = if options.only.is_empty() { Part::value_variants() } else { &options.only };
+    // The two sizes of a part follow each other, because the speed of a virtual machine drifts.
+    for (part, size) in parts.iter().flat_map(|part| [(part, Size::Usual), (part, Size::TenTimes)]) {
         let topics = options.topics as usize * size.factor();
         let meter = &mut Meter { setup, recorder, size, rounds: options.rounds as usize };
-        if is_wanted(Part::Requests) {
-            requests::measure(meter, topics, options.with_kafka.as_deref())?;
-        }
-        if is_wanted(Part::Administration) {
-            administration::measure(meter, topics)?;
-        }
-        if is_wanted(Part::Records) {
-            records::measure(meter, topics * 100)?;
-        }
-        if is_wanted(Part::Segments) {
-            segments::measure(meter, topics / 2)?;
+        match part {
+            Part::Requests => requests::measure(meter, topics, options.with_kafka.as_deref())?,
+            Part::Administration => administration::measure(meter, topics)?,
+            Part::Records => records::measure(meter, topics * 100)?,
+            Part::Segments => segments::measure(meter, topics / 2)?,
         }
     }
     Ok(())
