@@ -9,9 +9,9 @@ pub fn release_unused_memory() {
     let _ = unsafe { libc::malloc_trim(0) };
 }
 
-/// Lets the allocator keep up to 256 MiB of freed memory, also of large buffers. Otherwise it returns each buffer to the
-/// system, and the next one costs a fault for each page. For commands, which end soon. Does nothing if the C library
-/// has no such options.
+/// Lets the allocator keep up to 256 MiB of freed memory, also of large buffers. Otherwise it returns each buffer to
+/// the system, and the next one costs a fault for each page. For commands, which end soon. Does nothing if the C
+/// library has no such options.
 #[allow(unsafe_code)]
 pub fn keep_freed_memory() {
     #[cfg(target_env = "gnu")]

@@ -5,8 +5,8 @@
 //! each other down, but don't take away each other's parts.
 //!
 //! A consumer takes a part of a chunk from each of its partitions in turn, and they may be far more than the cache
-//! holds. So once unread chunks fill half of it, only a fetch that gets no records at all starts downloads. The consumer
-//! then finishes the chunks that it has begun.
+//! holds. So once unread chunks fill half of it, only a fetch that gets no records at all starts downloads. The
+//! consumer then finishes the chunks that it has begun.
 
 use std::collections::HashMap;
 use std::task::Waker;
@@ -38,7 +38,8 @@ const QUEUED_FOR_READ_AHEAD: usize = 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demand {
     Now,
-    /// The reader needs the part, but may have other records to read. It gets the part only if the cache has room to spare.
+    /// The reader needs the part, but may have other records to read. It gets the part only if the cache has room to
+    /// spare.
     Spare,
     /// The reader will probably need the part. It gets it only if that delays nobody.
     Ahead,

@@ -53,8 +53,8 @@ impl SentLines {
         self.group.len() >= GROUP_MAX
     }
 
-    /// Gives the lines so far to the counting task, and waits while too many lack a result. Always lets other tasks run,
-    /// so that a failure or a signal stops the sending soon.
+    /// Gives the lines so far to the counting task, and waits while too many lack a result. Always lets other tasks
+    /// run, so that a failure or a signal stops the sending soon.
     pub async fn hand_over(&mut self) {
         let count = self.send_group();
         self.room.acquire_many(count as u32).await.expect("nobody closes the semaphore").forget();
