@@ -8,8 +8,8 @@
 //! ```
 
 use std::collections::BTreeMap;
+use std::io;
 use std::path::Path;
-use std::{fmt, io};
 
 use deletion::{DirKind, Reason, delete_file};
 use host::Disk;
@@ -45,10 +45,6 @@ struct CachedCheckpointOffsets {
     offsets: Option<BTreeMap<String, Offset>>,
     /// `true` if the offsets in memory differ from those in the checkpoint file.
     changed: bool,
-    /// The number of logs that this process has removed from memory.
-    removals: usize,
-    /// The number of these removals that the checkpoint file has.
-    stored_removals: usize,
     /// `true` if there was a valid checkpoint file when this process read it first.
     was_found: bool,
 }
@@ -129,11 +125,10 @@ impl OffsetCheckpointFile {
         for log in logs {
             offsets.remove(log);
         }
-        let removed = before - offsets.len();
-        state.removals += removed;
-        state.changed |= removed > 0;
+        let has_forgotten = offsets.len() < before;
+        state.changed |= has_forgotten;
         // An earlier call may have removed logs and found no room to write the file.
-        if state.removals == state.stored_removals {
+        if !state.changed {
             return Ok(());
         }
         // `store` locks `storing` before `offsets`.
@@ -146,16 +141,14 @@ impl OffsetCheckpointFile {
         let _storing = self.storing.lock();
         let mut state = self.offsets.lock();
         let Some(offsets) = state.offsets.as_ref().filter(|_| state.changed) else { return Ok(()) };
-        let (text, removals) = (encode(offsets), state.removals);
+        let text = encode(offsets);
         // Cleared before the write, so that a change during the write sets it again.
         state.changed = false;
         // Other threads note offsets under this lock, and must not wait for the syncs.
         drop(state);
         let stored = self.replace(disk, dir, &text);
-        let mut state = self.offsets.lock();
-        state.changed |= stored.is_err();
-        if stored.is_ok() {
-            state.stored_removals = removals;
+        if stored.is_err() {
+            self.offsets.lock().changed = true;
         }
         stored
     }
@@ -205,9 +198,10 @@ impl OffsetCheckpointFile {
 fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {
     let lines = offsets.iter().filter_map(|(name, offset)| {
         let (topic, partition) = name.rsplit_once('-')?;
-        Some(fmt::from_fn(move |f| write!(f, "{topic} {partition} {offset}")))
+        Some(format!("{topic} {partition} {offset}"))
     });
-    checkpoint::encode(Vec::from_iter(lines).into_iter())
+    let lines: Vec<String> = lines.collect();
+    checkpoint::encode(lines.iter())
 }
 
 fn decode(bytes: &[u8]) -> Option<BTreeMap<String, Offset>> {
