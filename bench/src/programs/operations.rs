@@ -1,5 +1,5 @@
 //! The program `operations`: measures single operations through each interface, at a usual size and at ten times that.
-//! Its table begins with the worst ratio, to the growth that the work explains or to a rival.
+//! Its table begins with the operation whose CPU time grows most, or is highest beside that of a rival such as kcat.
 
 mod administration;
 mod clients;

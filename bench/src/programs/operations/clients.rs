@@ -60,8 +60,8 @@ async fn write(broker: &Broker, records: &[(&str, &str)]) -> Result<()> {
     Ok(producer.flush().await?)
 }
 
-/// Writes 100 records in a request, and reads one of `source`, at the HTTP port `console`. The broker's CPU time
-/// counts.
+/// Measures the CPU time of the broker for writing 100 records, and for reading one of the topic `source`, over HTTP.
+/// `console` is the address of the HTTP port.
 pub fn measure_http(meter: &mut Meter<'_>, broker: &Broker, console: &str, source: &str) -> Result<()> {
     let (mut http, mut connection, pids) = (HttpConnection::open(console)?, Connection::open(broker), [broker.pid()?]);
     let over_http = |name| Operation { repeats: 200, ..Operation::new(name, Constant, &pids) };

@@ -132,8 +132,8 @@ fn await_quiet(pids: &[u32]) -> Result<Duration> {
     }
 }
 
-/// Returns the CPU time of a process, with that of its threads that have ended. `/proc` has that only in steps of 10
-/// ms.
+/// Returns the CPU time of a process, including its threads that have ended.
+/// Reads the CPU clock of the process, because `/proc` has that time only in steps of 10 ms.
 fn cpu_of(pid: u32) -> Result<Duration> {
     Ok(clock_getcpuclockid(Pid::from_raw(pid.cast_signed()))?.now()?.into())
 }

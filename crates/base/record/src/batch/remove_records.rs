@@ -17,9 +17,9 @@ use crate::ids::Timestamp;
 /// batch, and writes its size into a zstd frame.
 const PENDING_BYTES_MAX: usize = 4 << 20;
 
-/// Returns the batch of `pieces` with only those records whose element in `keeps` is `true`, whichever were read
-/// before. With `delete_horizon`, that time becomes the batch's delete horizon. Otherwise a batch that has one keeps
-/// it.
+/// Returns the batch that `pieces` reads, with only those records whose element in `keeps` is `true`.
+/// Begins at the first record, even if `pieces` has returned some already.
+/// `delete_horizon` becomes the delete horizon of the batch; with `None`, the batch keeps its own.
 ///
 /// # Errors
 /// The records can't be read.

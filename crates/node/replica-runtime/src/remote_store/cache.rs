@@ -38,8 +38,8 @@ const QUEUED_FOR_READ_AHEAD: usize = 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Demand {
     Now,
-    /// The reader needs the part, but may have other records to read. It gets the part only if the cache has room to
-    /// spare.
+    /// The reader needs the part, but may have other records to read.
+    /// The download starts only while unread chunks fill less than half of the cache.
     Spare,
     /// The reader will probably need the part. It gets it only if that delays nobody.
     Ahead,
