@@ -1,0 +1,5 @@
+"""Runs the binary as `python -m ottla`."""
+
+from ottla._binary import main
+
+main()

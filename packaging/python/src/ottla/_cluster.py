@@ -1,0 +1,93 @@
+"""A temporary cluster, and its options."""
+
+import os
+from collections.abc import Mapping, Sequence
+from typing import Self, TypedDict, Unpack
+
+from ottla._faults import Faults
+from ottla._process import Process
+
+type File = str | os.PathLike[str]
+
+
+class Options(TypedDict, total=False):
+    """The options of `ottla serve --temporary`. Paths are relative to the working directory."""
+
+    nodes: int
+    seed: File
+    """A file with topics and records."""
+    apply: File | Sequence[File]
+    """Files of `ottla apply`, with topics, users, ACLs and quotas."""
+    login: bool
+    """Whether clients must log in, and ACLs are enforced."""
+    console: bool
+    """Whether the web console and the schema registry are served."""
+    settings: Mapping[str, str | int | float | bool]
+    """Configuration keys of the nodes."""
+
+
+class Cluster:
+    """A cluster that serves once it is constructed. `stop`, or the end of a `with` block, removes it with its data.
+
+    Raises `OttlaError` if the cluster does not start.
+    """
+
+    def __init__(self, **options: Unpack[Options]) -> None:
+        self._process = Process(_arguments(options))
+        ready = self._process.ready
+        self.bootstrap: str = ready["bootstrap"]
+        """The addresses of the nodes, separated by commas."""
+        self.user: str | None = ready["user"]
+        """The name of a super user, with the option `login`."""
+        self.password: str | None = ready["password"]
+        self.console: str | None = ready["console"]
+        self.schema_registry: str | None = ready["schema_registry"]
+        self.pid: int = ready["pid"]
+        self.faults = Faults(ready["faults"])
+
+    def client_config(self, user: str | None = None, password: str | None = None) -> dict[str, str]:
+        """Returns the address and the login as settings of confluent-kafka. The default user is the super user."""
+        if (user is None) != (password is None):
+            raise TypeError("pass both a user and a password, or neither")
+        if user is None:
+            user, password = self.user, self.password
+        config = {"bootstrap.servers": self.bootstrap}
+        if user is not None and password is not None:
+            config |= {
+                "security.protocol": "SASL_PLAINTEXT",
+                "sasl.mechanism": "SCRAM-SHA-512",
+                "sasl.username": user,
+                "sasl.password": password,
+            }
+        return config
+
+    def stop(self) -> None:
+        """Returns when the process has ended. Does nothing the second time."""
+        self._process.stop()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def __repr__(self) -> str:
+        return f"<ottla.Cluster at {self.bootstrap}>"
+
+
+def _arguments(options: Options) -> list[str]:
+    if unknown := options.keys() - Options.__optional_keys__:
+        raise TypeError(f"unknown option {min(unknown)!r}; the options are {', '.join(Options.__annotations__)}")
+    arguments = [f"--nodes={options.get('nodes', 1)}"]
+    if seed := options.get("seed"):
+        arguments.append(f"--seed={os.fspath(seed)}")
+    files = options.get("apply", [])
+    for file in [files] if isinstance(files, str | os.PathLike) else files:
+        arguments.append(f"--apply={os.fspath(file)}")
+    if options.get("login"):
+        arguments.append("--login")
+    if options.get("console"):
+        arguments.append("--console=0")
+    for key, value in options.get("settings", {}).items():
+        arguments.append(f"--set={key}={str(value).lower() if isinstance(value, bool) else value}")
+    return arguments
