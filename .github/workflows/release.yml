@@ -28,6 +28,14 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version-file: .python-version
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      # Maven is the runner's.
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - name: Install Rust
         run: |
           rustup toolchain install 1.100 --profile minimal --component llvm-tools
@@ -43,6 +51,9 @@ jobs:
             target/packages/*.tar.gz
             target/packages/*.image.tar
             target/packages/*.deb
+            target/packages/*.whl
+            target/packages/*.npm.tgz
+            target/packages/*.jar
             target/packages/THIRD-PARTY-LICENSES
             target/packages/SHA256SUMS
           if-no-files-found: error
