@@ -10,7 +10,7 @@ test('a user has only the rights of its ACLs', async () => {
   await using ottla = await startCluster({ login: true, apply: ['../shop.yaml'] })
   const shop = ottla.clientConfig({ user: 'shop', password: process.env.SHOP_PASSWORD })
   await send(shop, 'orders')
-  await assert.rejects(send(shop, 'payments'), { type: 'TOPIC_AUTHORIZATION_FAILED' })
+  await assert.rejects(send(shop, 'payments'), /Topic authorization failed/)
   await send(ottla.clientConfig(), 'payments')
 })
 

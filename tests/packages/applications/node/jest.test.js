@@ -15,7 +15,7 @@ afterAll(() => ottla.stop())
 test('a user meets a fault', async () => {
   const shop = ottla.clientConfig({ user: 'shop', password: 'set-by-the-test' })
   const fault = await ottla.faults.error('MESSAGE_TOO_LARGE', { request: 'Produce' })
-  await expect(send(shop, 'orders')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' })
+  await expect(send(shop, 'orders')).rejects.toThrow('larger than the max message size')
   expect(await fault.wasMet()).toBe(true)
   await send(shop, 'orders')
 }, 30_000)

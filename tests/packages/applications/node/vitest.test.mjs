@@ -11,7 +11,7 @@ afterAll(() => ottla.stop())
 
 test('the super user meets a fault', { timeout: 30_000 }, async () => {
   const fault = await ottla.faults.error('MESSAGE_TOO_LARGE', { request: 'Produce', topic: 'payments' })
-  await expect(send(ottla.clientConfig(), 'payments')).rejects.toMatchObject({ type: 'MESSAGE_TOO_LARGE' })
+  await expect(send(ottla.clientConfig(), 'payments')).rejects.toThrow('larger than the max message size')
   expect(await fault.wasMet()).toBe(true)
   await send(ottla.clientConfig(), 'payments')
 })
