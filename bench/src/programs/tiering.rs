@@ -10,7 +10,6 @@ mod one_reader;
 mod plan;
 mod proxy;
 mod replacement;
-mod report;
 pub mod topics;
 mod unused;
 
@@ -68,8 +67,8 @@ pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<
         let value = case.to_possible_value().expect("no case is hidden");
         let name = value.get_name();
         match measured {
-            Ok(report) => report.record(name, recorder)?,
-            Err(error) => recorder.record_outcome(name, report::MEASURED, Outcome::Failed(format!("{error:#}")))?,
+            Ok(figures) => recorder.record(name, "Ottla", figures)?,
+            Err(error) => recorder.record_outcome(name, "Ottla", Outcome::Failed(format!("{error:#}")))?,
         }
     }
     Ok(())

@@ -92,6 +92,12 @@ impl Figures {
         self.iter().find(|figure| figure.key() == key).map_or(&[], |figure| &figure.rounds)
     }
 
+    /// Returns the ratio of the medians of the figures with these keys.
+    pub fn ratio(&self, key: &str, base_key: &str) -> anyhow::Result<f64> {
+        let spread = |key| self.spread(key).ok_or_else(|| anyhow::anyhow!("`{key}` was not measured"));
+        Ok(spread(key)?.median / spread(base_key)?.median)
+    }
+
     /// Returns `None` if the figure was not measured.
     pub fn spread(&self, key: &str) -> Option<Spread> {
         let mut values = self.rounds(key).to_vec();

@@ -5,7 +5,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use harness::seaweed::Seaweed;
+use harness::s3_server::S3Server;
 
 use super::proxy::Proxy;
 use super::topics::{self, PATIENCE};
@@ -18,7 +18,7 @@ const QUIET: Duration = Duration::from_millis(3_000);
 
 /// A server with an empty bucket. Its data is removed when the value is dropped.
 pub struct Bucket {
-    pub server: Seaweed,
+    pub server: S3Server,
     pub proxy: Arc<Proxy>,
     /// The setup of brokers that reach the bucket through the proxy.
     pub setup: Setup,
@@ -26,7 +26,7 @@ pub struct Bucket {
 
 impl Bucket {
     pub fn start(setup: &Setup) -> Result<Bucket> {
-        let server = Seaweed::start_in(&setup.dir);
+        let server = S3Server::seaweedfs_in(&setup.dir);
         let (proxy, mut setup) = (Proxy::start(server.port)?, topics::with_store(setup, "s3://backups/tier"));
         setup.variables.extend(server.variables());
         // The user's own environment must not lead the brokers to another store.

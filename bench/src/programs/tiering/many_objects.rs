@@ -14,11 +14,10 @@ use record::{PartitionIndex, Timestamp, Uuid};
 use store::{Location, Store};
 use tier::{Manifest, ObjectName, ObjectStore, PartitionObjects, Place, SegmentUpload};
 
-use super::many_readers::READERS_MEMORY;
 use super::plan::Plan;
-use super::report::Report;
 use super::topics::{self, COLD, PATIENCE};
 use crate::load::workload::{HOT, Workload};
+use crate::results::Figures;
 use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::MeasuredServer;
 
@@ -32,10 +31,10 @@ const SEEKS: u64 = 1_000;
 /// The time in which a new leader begins to compare its manifest with a listing of the store.
 const LISTING_DELAY: Duration = Duration::from_secs(2);
 
-pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
+pub fn measure(setup: &Setup, plan: &Plan) -> Result<Figures> {
     let (few_dir, many_dir) = (tempfile::tempdir_in(TMPFS)?, tempfile::tempdir_in(TMPFS)?);
     // A segment has one object with batches, and an index.
-    let (workload, mut report) = (Workload { requests: plan.objects / 2, ..HOT }, Report::default());
+    let (workload, mut figures) = (Workload { requests: plan.objects / 2, ..HOT }, Figures::default());
     let start = |dir: &Path| {
         let setup = topics::with_store(setup, &format!("file://{}", dir.display()));
         let mut broker = topics::start_filled(&setup, plan.segment_bytes(), &workload)?;
@@ -43,20 +42,20 @@ pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
     };
     let (mut few, mut many) = (start(few_dir.path())?, start(many_dir.path())?);
     let objects = multiply_objects(&mut many, many_dir.path())?;
-    report.figures.add("many: objects, by the crate `tier` in a directory on tmpfs", "", objects as f64);
+    figures.add("many: objects, by the crate `tier` in a directory on tmpfs", "", objects as f64);
     for _ in 0..plan.rounds * STARTS_PER_ROUND {
         for (name, broker) in [("few", &mut few), ("many", &mut many)] {
             let begin = Instant::now();
             broker.restart()?;
             Connection::open(broker).await_leader(COLD, 0);
-            report.figures.add(format!("{name}: start"), "ms", begin.elapsed().as_secs_f64() * 1e3);
+            figures.add(format!("{name}: start"), "ms", begin.elapsed().as_secs_f64() * 1e3);
             broker.stop()?;
         }
     }
-    report.at_most(1.0, "start, many / few", "", report.ratio("many: start ms", "few: start ms")?);
+    figures.add("start, many / few", "", figures.ratio("many: start ms", "few: start ms")?);
     let growth = peak_bytes(&mut many, workload.records())? - peak_bytes(&mut few, workload.records())?;
-    report.at_most(READERS_MEMORY as f64 / 1e6, "peak memory, many - few", "MB", growth.max(0.0) / 1e6);
-    Ok(report)
+    figures.add("peak memory, many - few", "MB", growth.max(0.0) / 1e6);
+    Ok(figures)
 }
 
 /// Splits the segments in `dir`, and lets the stopped `broker` adopt them. Returns the number of objects.

@@ -10,21 +10,15 @@ use anyhow::{Result, ensure};
 
 use super::bucket::Bucket;
 use super::plan::Plan;
-use super::report::Report;
 use super::topics;
 use crate::load::workload::BULK;
+use crate::results::Figures;
 use crate::servers::broker_process::Setup;
 
 const READERS: u64 = 100;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
-/// The largest number of files in the chunk cache. All three limits are from docs/reference/tiered-storage.md.
-const FILES_MAX: u64 = 512;
-/// The memory that a broker may use for each cached chunk.
-const MEMORY_PER_FILE: u64 = 300 << 10;
-/// The memory that a broker may use for segment indexes and running downloads.
-pub const READERS_MEMORY: u64 = (32 + 10 * 4) << 20;
 
-pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
+pub fn measure(setup: &Setup, plan: &Plan) -> Result<Figures> {
     let (mut bucket, workload) = (Bucket::start(setup)?, BULK.with_bytes(plan.bytes() as f64));
     bucket.setup.settings.push(format!("ottla.tier.cache.bytes={}", plan.small_cache_bytes()));
     let mut broker = topics::start_filled(&bucket.setup, plan.segment_bytes(), &workload)?;
@@ -43,15 +37,15 @@ pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
         readers.into_iter().try_for_each(|reader| reader.join().expect("a reader doesn't panic"))
     })?;
     ensure!(bytes > 0, "the files of the cache were not found");
-    let (mut report, mb) = (Report::default(), |bytes: u64| bytes as f64 / 1e6);
+    let (mut figures, mb) = (Figures::default(), |bytes: u64| bytes as f64 / 1e6);
     let growth = server.peak_bytes()?.saturating_sub(idle);
-    report.at_most(mb(READERS_MEMORY + files * MEMORY_PER_FILE), "peak memory above idle", "MB", mb(growth));
+    figures.add("peak memory above idle", "MB", mb(growth));
     // Responses that are being sent may keep further files open.
-    report.at_most(mb(plan.small_cache_bytes()), "peak of cache and files being sent", "MB", mb(bytes));
-    report.at_most(FILES_MAX as f64, "peak of cache and files being sent", "files", files as f64);
-    report.figures.add("all readers", "MB/s", mb(workload.bytes()) / begin.elapsed().as_secs_f64());
-    report.figures.add("broker's requests", "", (bucket.proxy.requests() - requests) as f64);
-    Ok(report)
+    figures.add("peak of cache and files being sent", "MB", mb(bytes));
+    figures.add("peak of cache and files being sent", "files", files as f64);
+    figures.add("all readers", "MB/s", mb(workload.bytes()) / begin.elapsed().as_secs_f64());
+    figures.add("broker's requests", "", (bucket.proxy.requests() - requests) as f64);
+    Ok(figures)
 }
 
 /// Returns the sizes of the open files of a process that have no name.

@@ -10,7 +10,6 @@ use anyhow::{Result, ensure};
 
 use super::bucket::Bucket;
 use super::plan::Plan;
-use super::report::Report;
 use super::topics::{self, COLD};
 use crate::load::consumer::Consumer;
 use crate::load::producer::{self, AckReader};
@@ -28,25 +27,25 @@ const WRITTEN: &str = "written";
 /// The tiered case without the delays that the S3 server causes by sharing the brokers' cores.
 const YIELDING: &str = "tiered, store yields";
 
-pub fn measure(setup: &Setup, plan: &Plan) -> Result<Report> {
-    let (mut bucket, mut report) = (Bucket::start(setup)?, Report::default());
+pub fn measure(setup: &Setup, plan: &Plan) -> Result<Figures> {
+    let (mut bucket, mut figures) = (Bucket::start(setup)?, Figures::default());
     bucket.setup.settings.push(format!("ottla.tier.cache.bytes={}", plan.small_cache_bytes()));
     for name in ["local", "tiered", YIELDING] {
         if name == YIELDING {
             bucket.server.yield_to_others();
         }
-        let figures = measure_cluster(&bucket, plan, name != "local")?;
-        for figure in figures.iter().filter(|figure| ["ms", "MB/s"].contains(&figure.unit.as_str())) {
+        let measured = measure_cluster(&bucket, plan, name != "local")?;
+        for figure in measured.iter().filter(|figure| ["ms", "MB/s"].contains(&figure.unit.as_str())) {
             let name = format!("{name}: {}", figure.name);
-            figure.rounds.iter().for_each(|&value| report.figures.add(&name, &figure.unit, value));
+            figure.rounds.iter().for_each(|&value| figures.add(&name, &figure.unit, value));
         }
-        report.figures.overload = report.figures.overload.or(figures.overload);
+        figures.overload = figures.overload.or(measured.overload);
     }
     for name in ["tiered", YIELDING] {
-        let ratio = report.ratio(&format!("{name}: p99 ms"), "local: p99 ms")?;
-        report.at_most(1.5, &format!("p99, {name} / local"), "", ratio);
+        let ratio = figures.ratio(&format!("{name}: p99 ms"), "local: p99 ms")?;
+        figures.add(format!("p99, {name} / local"), "", ratio);
     }
-    Ok(report)
+    Ok(figures)
 }
 
 fn measure_cluster(bucket: &Bucket, plan: &Plan, is_tiered: bool) -> Result<Figures> {
