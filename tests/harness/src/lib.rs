@@ -4,7 +4,7 @@
 //!   and those of the crash campaigns and the benchmarks.
 //! - [`connection`], [`calls`] and [`share_calls`] send single requests. [`batch`] and [`codecs`] build and read record
 //!   batches. They share no code with the broker, so that the broker's code never checks itself.
-//! - [`clocks`] and [`loop_filesystem`] cause faults. [`tools`] runs external programs, and [`seaweed`] an
+//! - [`clocks`] and [`loop_filesystem`] cause faults. [`tools`] runs external programs, and [`s3_server`] an
 //!   object store.
 //!
 //! A test suite that starts the binary calls [`main`]. Most functions panic on an error, which fails the test. The
@@ -30,7 +30,7 @@ pub mod codecs;
 pub mod connection;
 pub mod loop_filesystem;
 pub mod revision;
-pub mod seaweed;
+pub mod s3_server;
 pub mod share_calls;
 pub mod tools;
 

@@ -13,6 +13,9 @@ use crate::location::Location;
 use crate::object::{Condition, Object, Version};
 use crate::s3::{Bucket, TIMEOUT};
 
+/// The size of the largest object with which the conditions of writes are checked.
+const CHECKED_BYTES_MAX: u64 = 4096;
+
 /// The objects at one [`Location`]. Keys are relative to the location, with slashes between their parts.
 pub struct Store {
     root: PathBuf,
@@ -36,7 +39,10 @@ impl Store {
 
     /// Returns the URL or the path of an object, for messages.
     pub fn name_of(&self, key: &str) -> PathBuf {
-        if key.is_empty() { self.root.clone() } else { self.root.join(key) }
+        // Another program's key may begin with a slash, with which `join` would drop the root.
+        let mut name = self.root.join("").into_os_string();
+        name.push(key);
+        if key.is_empty() { self.root.clone() } else { name.into() }
     }
 
     /// Returns the time after which a small request counts as stalled.
@@ -74,7 +80,7 @@ impl Store {
     /// compete must write different bytes.
     ///
     /// # Errors
-    /// After [`StoreError::Unavailable`], the write may have happened, or may happen at any later time.
+    /// After [`StoreError::NoResponse`] or [`StoreError::Unavailable`], the write may happen at any later time.
     pub fn put(&self, key: &str, bytes: &[u8], condition: Condition<'_>) -> Result<Version, StoreError> {
         let written = match &self.backend {
             Backend::Directory(directory) => directory.put(key, bytes, condition),
@@ -91,17 +97,20 @@ impl Store {
         }
     }
 
-    /// Checks that the store refuses writes whose conditions don't hold. The object `key` must exist and have content.
-    /// A store that fails the check empties the object.
-    pub fn check_conditions(&self, key: &str) -> Result<(), StoreError> {
+    /// Checks that the store takes a write whose condition holds, and refuses those whose conditions don't. The object
+    /// `key` must be small, and not empty. Returns its new version. A store that fails the check may empty the object.
+    pub fn check_conditions(&self, key: &str) -> Result<Version, StoreError> {
+        let Object { bytes, version } = self.get(key, CHECKED_BYTES_MAX)?;
+        let version = self.put(key, &bytes, Condition::Unchanged(&version))?;
         let other = Version(format!("\"{:032}\"", 0));
-        [Condition::Absent, Condition::Unchanged(&other)].into_iter().try_for_each(|condition| {
+        for condition in [Condition::Absent, Condition::Unchanged(&other)] {
             match self.put(key, b"", condition) {
-                Ok(_) => Err(StoreError::NoConditions),
-                Err(StoreError::Conflict) => Ok(()),
-                Err(error) => Err(error),
+                Ok(_) => return Err(StoreError::NoConditions),
+                Err(StoreError::Conflict) => {}
+                Err(error) => return Err(error),
             }
-        })
+        }
+        Ok(version)
     }
 
     /// Calls `visit` with the key and the size in bytes of each object whose key begins with `prefix`. The marker of a

@@ -24,13 +24,13 @@ Examples:
   ottla doctor --json | jq 'select(.severity != \"OK\")'
 
 It takes the options of `ottla serve`. The exit code is 1 if a check has the result FAIL.
-It writes only to the store in --store or ottla.tier.url: one small object, which it deletes.";
+It writes only to the store in --store or ottla.tier.url: three small objects, which it deletes.";
 
 /// Check settings, data directories, ports and limits, with advice on each problem
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct DoctorArgs {
-    /// Test this place for backups instead, s3://BUCKET/PREFIX or a directory; writes one small object and deletes it
+    /// Test this place for backups instead, s3://BUCKET/PREFIX or a directory; writes small objects and deletes them
     #[arg(long, value_name = "URL", conflicts_with_all = ["data", "listen", "join", "config", "set"])]
     store: Option<PathBuf>,
     #[command(flatten)]
@@ -74,7 +74,7 @@ fn finding_of(check: StoreCheck) -> DoctorFinding {
         StoreCheck::Passed { subject, text } => DoctorFinding::ok(subject, text),
         StoreCheck::Risky { subject, text, advice } => DoctorFinding::warn(subject, text, advice),
         StoreCheck::Failed { step, error } => {
-            DoctorFinding::fail(error.subject(), format!("cannot {step}: {error}"), error.advice())
+            DoctorFinding::fail(error.subject(), format!("cannot {step}: {error}"), error.advice().unwrap_or_default())
         }
     }
 }

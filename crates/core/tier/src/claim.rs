@@ -50,7 +50,7 @@ pub struct Claimant {
 impl Claim {
     /// Returns whether objects may be written and removed. A full store takes no claim, and needs its deletions.
     pub fn allows_changes(&self) -> bool {
-        matches!(self, Claim::Granted | Claim::Failed(TierError::Store { error: StoreError::Full, .. }))
+        matches!(self, Claim::Granted | Claim::Failed(TierError::Store { error: StoreError::Full(_), .. }))
     }
 
     /// Returns the claim after a check has failed at `now`. A twin may be cut off from the store as well.

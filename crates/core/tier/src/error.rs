@@ -15,7 +15,7 @@ pub enum TierError {
     /// The replica has lost the role for which it began the step, or the node stops.
     #[error("the leadership or the settings have changed")]
     Interrupted,
-    #[error("{object}: {error}; {}", error.advice())]
+    #[error("{object}: {error}{}", error.advice().map(|advice| format!("; {advice}")).unwrap_or_default())]
     Store { object: String, error: StoreError },
     #[error("the object {object} is missing")]
     Missing { object: String },
@@ -50,6 +50,8 @@ pub enum TierError {
          called {0}"
     )]
     Held(String),
+    #[error("segments are due for their upload, but each attempt ends before the manifest lists them")]
+    NoProgress,
     /// The local disk or log refuses the step.
     #[error("{0}")]
     Local(String),

@@ -61,7 +61,7 @@ impl ObjectStore for Store {
     }
 
     fn check_conditions(&self, key: &str) -> Result<(), StoreError> {
-        self.check_conditions(key)
+        self.check_conditions(key).map(drop)
     }
 
     fn copy(&self, from: &str, to: &str) -> Result<(), StoreError> {

@@ -22,6 +22,8 @@ use crate::context::Tiering;
 
 /// The longest pause after a round that has failed, or that has not given clients what they wait for.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The time from which rounds that upload nothing of what is due are a fault, whatever has ended them.
+const STUCK_MAX: Duration = Duration::from_secs(10);
 /// The largest number of segments that one step of a round handles, so that other partitions get their turns.
 const SEGMENTS_PER_ROUND: usize = 64;
 /// The size of the segments after which a step of a round takes no more.
@@ -62,6 +64,10 @@ impl Tiering {
         partition.tiering().note_remote_records();
         let result = Round::new(self, partition, &tiered).and_then(Round::run);
         let result = result.map_err(|error| tiered.records().manifest.explain(error));
+        let result = match (self.is_stuck(&tiered), result) {
+            (true, Ok(()) | Err(TierError::Interrupted)) => Err(TierError::NoProgress),
+            (_, result) => result,
+        };
         // A broker that only reads would repeat its requests each second.
         let may_succeed = result == Err(TierError::Interrupted) && self.store.claim().problem().is_none();
         let is_unfinished = may_succeed || is_urgent(partition, &tiered);
@@ -79,6 +85,17 @@ impl Tiering {
             (Ok(()), true, log) => tracing::info!(log, "tiered storage works again for a partition"),
             _ => {}
         }
+    }
+
+    /// Returns whether the rounds up to the one that has just ended have long uploaded nothing of what is due.
+    fn is_stuck(&self, tiered: &TieredReplica) -> bool {
+        let (end, now) = (tiered.records().manifest.end, self.store.clock.monotonic());
+        // The node reports these causes once, and not for each partition.
+        let may_upload = self.store.works() && self.store.claim().allows_changes();
+        let mut work = tiered.work();
+        let earlier = work.stuck.filter(|(stuck_at, _)| *stuck_at == end);
+        work.stuck = (may_upload && work.behind_since.is_some()).then(|| earlier.unwrap_or((end, now)));
+        work.stuck.is_some_and(|(_, since)| now >= since + STUCK_MAX)
     }
 }
 

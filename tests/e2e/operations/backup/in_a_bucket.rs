@@ -1,7 +1,8 @@
-//! Tests of backups in a bucket of a real SeaweedFS. They run for releases: `tests/extended in_a_bucket`.
+//! Tests of backups in a bucket of a real S3 server. They run for releases: `tests/extended in_a_bucket`.
 
 mod doctor;
 mod faults;
+mod other_stores;
 mod place;
 
 use std::path::Path;

@@ -4,14 +4,14 @@ use std::collections::HashSet;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, RwLock};
 
-use harness::http_proxy::{self, response};
-use harness::seaweed::{SECRET, Seaweed};
+use harness::http_proxy::{self, ProxiedRequest, response};
+use harness::s3_server::{S3Server, SECRET};
 
 use super::*;
 
 /// Starts a proxy that loses the first response to each write, and spoils some reads of records. All requests hang
 /// while `gate` is locked. Returns the proxy's URL.
-fn start_proxy(server: &Seaweed, gate: Arc<RwLock<()>>) -> String {
+fn start_proxy(server: &S3Server, gate: Arc<RwLock<()>>) -> String {
     let (seen, reads) = (Mutex::new(HashSet::new()), AtomicUsize::new(0));
     http_proxy::start(server.port, move |request| {
         drop(gate.read());
@@ -29,7 +29,7 @@ fn start_proxy(server: &Seaweed, gate: Arc<RwLock<()>>) -> String {
     })
 }
 
-fn start_broker(server: &Seaweed, proxy_url: String) -> Broker {
+fn start_broker(server: &S3Server, proxy_url: String) -> Broker {
     let variables = server.variables().into_iter().chain([("AWS_ENDPOINT_URL", proxy_url)]);
     let mut broker = Broker::unstarted(Default::default());
     broker.set_environment(variables.map(|(name, value)| (name, value.into())).collect());
@@ -38,13 +38,13 @@ fn start_broker(server: &Seaweed, proxy_url: String) -> Broker {
     broker
 }
 
-fn listing(server: &Seaweed) -> String {
+fn listing(server: &S3Server) -> String {
     String::from_utf8(server.request("GET", "?list-type=2&prefix=tier/", b"").unwrap()).unwrap()
 }
 
 #[test(needs_tools)]
 fn a_topic_outlasts_lost_responses_and_a_hanging_store_and_leaves_no_object() {
-    let (server, gate) = (Seaweed::start(), Arc::new(RwLock::new(())));
+    let (server, gate) = (S3Server::start(), Arc::new(RwLock::new(())));
     let mut broker = start_broker(&server, start_proxy(&server, gate.clone()));
     Connection::open(&broker).create_topic_with("t", 1, &TIERED);
     write(&broker, "t", 0..3);
@@ -76,7 +76,7 @@ fn a_topic_outlasts_lost_responses_and_a_hanging_store_and_leaves_no_object() {
 
 #[test(needs_tools)]
 fn a_download_that_breaks_off_continues_where_it_was() {
-    let server = Seaweed::start();
+    let server = S3Server::start();
     let proxy = http_proxy::start(server.port, |request| {
         let mut whole = request.forward();
         whole.truncate(300_000);
@@ -92,7 +92,7 @@ fn a_download_that_breaks_off_continues_where_it_was() {
 
 #[test(needs_tools)]
 fn an_upload_that_outlasts_the_cleanup_of_its_topic_is_removed() {
-    let (server, steps) = (Seaweed::start(), Arc::new(AtomicUsize::new(0)));
+    let (server, steps) = (S3Server::start(), Arc::new(AtomicUsize::new(0)));
     let of_proxy = Arc::clone(&steps);
     let proxy = http_proxy::start(server.port, move |request| {
         if !request.is("PUT", ".log ") {
@@ -113,4 +113,44 @@ fn an_upload_that_outlasts_the_cleanup_of_its_topic_is_removed() {
     steps.store(2, Relaxed);
     testkit::wait_until("the upload has arrived", || steps.load(Relaxed) == 3);
     assert_eventually!(!listing(&server).contains("/0/"), "objects are left: {}", listing(&server));
+}
+
+#[test(needs_tools)]
+fn a_store_may_want_etags_without_quotes_as_ceph_does() {
+    let server = S3Server::start();
+    let like_ceph =
+        |one: ProxiedRequest| if one.head.contains("if-match: \"") { response(412, "") } else { one.forward() };
+    let broker = start_broker(&server, http_proxy::start(server.port, like_ceph));
+    Connection::open(&broker).create_topic_with("t", 1, &TIERED);
+    write(&broker, "t", 0..3);
+    await_status(&broker, "t", "earliest_local", 3);
+    assert_reads(&broker, "t", 0..3);
+}
+
+/// Each change of the manifest seems to have lost a race, which is no error by itself.
+#[test(needs_tools)]
+fn uploads_that_make_no_progress_are_a_finding() {
+    let (server, gate, reads) = (S3Server::start(), Arc::new(AtomicUsize::new(0)), AtomicUsize::new(0));
+    let is_racing = Arc::clone(&gate);
+    let proxy =
+        http_proxy::start(server.port, move |one| match is_racing.load(Relaxed) > 0 && one.is("", "manifest") {
+            true if one.is("PUT", "") => response(412, ""),
+            true => {
+                let mut whole = one.forward();
+                let tag = whole.windows(7).position(|bytes| bytes.eq_ignore_ascii_case(b"etag: \"")).unwrap() + 7;
+                whole[tag..tag + 8].copy_from_slice(format!("{:08}", reads.fetch_add(1, Relaxed)).as_bytes());
+                whole
+            }
+            false => one.forward(),
+        });
+    let broker = start_broker(&server, proxy);
+    Connection::open(&broker).create_topic_with("t", 1, &TIERED);
+    write(&broker, "t", 0..1);
+    await_status(&broker, "t", "earliest_local", 1);
+    gate.store(1, Relaxed);
+    write(&broker, "t", 1..3);
+    await_report(&broker, 1, "each attempt ends before the manifest lists them");
+    gate.store(0, Relaxed);
+    await_status(&broker, "t", "earliest_local", 3);
+    await_report(&broker, 0, "");
 }

@@ -5,6 +5,7 @@
 //! URL.
 
 mod agent;
+mod early_response;
 mod proxy;
 mod tls_transport;
 mod url;

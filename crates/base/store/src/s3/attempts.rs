@@ -35,9 +35,9 @@ impl Attempts {
         let (clock, mut attempts, mut pause_ms) = (Clock::real(), 0, FIRST_PAUSE_MS);
         let end = clock.monotonic() + self.patience;
         loop {
-            let result = block_on(send()).map_err(cause_of);
+            let result = once(send());
             attempts += 1;
-            if !matches!(result, Err(StoreError::Unavailable(_))) {
+            if !result.as_ref().is_err_and(StoreError::is_temporary) {
                 return result;
             }
             if attempts >= ATTEMPTS_MIN && (clock.monotonic() >= end || !self.has_worked.load(Ordering::Relaxed)) {
@@ -50,6 +50,16 @@ impl Attempts {
             pause_ms = PAUSE_MS_MAX.min(2 * pause_ms);
         }
     }
+}
+
+/// Makes one attempt.
+pub fn once<T>(request: impl Future<Output = object_store::Result<T>>) -> Result<T, StoreError> {
+    block_on(request).map_err(cause_of)
+}
+
+/// Wraps `error`, so that [`cause_of`] finds it again.
+pub fn for_library(error: impl Error + Send + Sync + 'static) -> object_store::Error {
+    object_store::Error::Generic { store: "S3", source: Box::new(error) }
 }
 
 /// Returns the error of our transport that `error` wraps, or else the innermost cause. The outer ones repeat the URL.

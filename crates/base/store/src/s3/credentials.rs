@@ -1,6 +1,6 @@
 //! Chooses the source of the credentials for a bucket.
 
-use object_store::aws::AmazonS3ConfigKey as Key;
+use object_store::aws::{AmazonS3ConfigKey as Key, AwsCredential};
 
 use super::profile::{Profile, Variables};
 use crate::error::StoreError;
@@ -17,8 +17,9 @@ type Values = Vec<(Key, String)>;
 pub struct Credentials {
     /// The source in words.
     pub source: String,
-    /// The settings for `object_store`. Without keys or a web identity, the library asks a metadata service.
-    pub values: Values,
+    /// The settings for `object_store`; `None` for the keys in the profile. Without keys or a web identity, the library
+    /// asks a metadata service.
+    pub values: Option<Values>,
 }
 
 impl Credentials {
@@ -28,11 +29,13 @@ impl Credentials {
         profile: &Profile,
         sts_url: &dyn Fn() -> Result<String, StoreError>,
     ) -> Result<Credentials, StoreError> {
-        let found = |source: &str, values| Ok(Credentials { source: source.to_owned(), values });
+        let found = |source: &str, values| Ok(Credentials { source: source.to_owned(), values: Some(values) });
         let of_profile = format!("profile {:?}", profile.name);
         let in_profile = |name: &str| profile.value(&name.to_ascii_lowercase());
-        if let Some(values) = keys(variable, "the environment")? {
-            return found("AWS_ACCESS_KEY_ID", values);
+        if let Some(AwsCredential { key_id, secret_key, token }) = keys(variable, "the environment")? {
+            let values = [(Key::AccessKeyId, key_id), (Key::SecretAccessKey, secret_key)];
+            let token = token.map(|token| (Key::Token, token));
+            return found("AWS_ACCESS_KEY_ID", values.into_iter().chain(token).collect());
         }
         if let Some(values) = web_identity(&|name| variable(&format!("AWS_{name}")), sts_url)? {
             return found("AWS_WEB_IDENTITY_TOKEN_FILE", values);
@@ -43,32 +46,38 @@ impl Credentials {
                  prints its credentials as variables"
             )));
         }
-        if let Some(values) = web_identity(&in_profile, sts_url)?.or(keys(&in_profile, &of_profile)?) {
+        if let Some(values) = web_identity(&in_profile, sts_url)? {
             return found(&of_profile, values);
+        }
+        if keys_of_profile(profile)?.is_some() {
+            return Ok(Credentials { source: of_profile, values: None });
         }
         match variable(METADATA_SERVICE).map(|value| value.to_ascii_lowercase()).as_deref() {
             Some("true") => found("the metadata service", metadata_service(variable)?),
             Some("false") | None => {
-                Err(StoreError::Credentials(format!("neither the environment nor {of_profile} has credentials")))
+                Err(StoreError::NoCredentials(format!("neither the environment nor {of_profile} has credentials")))
             }
             Some(_) => Err(StoreError::Settings(format!("{METADATA_SERVICE} must be true or false"))),
         }
     }
 }
 
-fn keys(value_of: Variables<'_>, place: &str) -> Result<Option<Values>, StoreError> {
+/// Returns the access key in `profile`, if it has one.
+pub fn keys_of_profile(profile: &Profile) -> Result<Option<AwsCredential>, StoreError> {
+    keys(&|name| profile.value(&name.to_ascii_lowercase()), &format!("profile {:?}", profile.name))
+}
+
+fn keys(value_of: Variables<'_>, place: &str) -> Result<Option<AwsCredential>, StoreError> {
     let invalid = |what| Err(StoreError::Credentials(format!("{place} has {what}")));
-    let mut values = match (value_of("AWS_ACCESS_KEY_ID"), value_of("AWS_SECRET_ACCESS_KEY")) {
+    let keys = match (value_of("AWS_ACCESS_KEY_ID"), value_of("AWS_SECRET_ACCESS_KEY")) {
         (None, None) => return Ok(None),
-        (Some(id), Some(secret)) => vec![(Key::AccessKeyId, id), (Key::SecretAccessKey, secret)],
+        (Some(key_id), Some(secret_key)) => AwsCredential { key_id, secret_key, token: value_of("AWS_SESSION_TOKEN") },
         _ => return invalid("only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"),
     };
-    values.extend(value_of("AWS_SESSION_TOKEN").map(|token| (Key::Token, token)));
-    let mut in_headers = values.iter().filter(|(key, _)| *key != Key::SecretAccessKey);
-    if in_headers.any(|(_, value)| !value.bytes().all(|byte| byte.is_ascii_graphic())) {
+    if keys.token.iter().chain([&keys.key_id]).any(|value| !value.bytes().all(|byte| byte.is_ascii_graphic())) {
         return invalid("an access key or a session token with a space, a line break or a character outside ASCII");
     }
-    Ok(Some(values))
+    Ok(Some(keys))
 }
 
 fn web_identity(

@@ -14,6 +14,16 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 /// A function that returns the value of an environment variable.
 pub type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
+/// Returns the value of a variable of this process.
+pub fn environment(name: &str) -> Option<String> {
+    trimmed(&std::env::var(name).ok()?)
+}
+
+/// Returns `value` unless it is empty. A secret that was made from a file often ends with a line break.
+pub fn trimmed(value: &str) -> Option<String> {
+    Some(value.trim().to_owned()).filter(|value| !value.is_empty())
+}
+
 /// The values of a section by key. An indented key below `s3 =` is `s3.KEY`.
 type Section = HashMap<String, String>;
 

@@ -25,9 +25,7 @@ pub struct S3Settings {
 
 impl S3Settings {
     pub fn read(disk: &Disk, bucket: &str, variable: Variables<'_>) -> Result<S3Settings, StoreError> {
-        // A secret that was made from a file often ends with a line break.
-        let variable = |name: &str| Some(variable(name)?.trim().to_owned()).filter(|value| !value.is_empty());
-        let profile = Profile::read(disk, &variable)?;
+        let profile = Profile::read(disk, variable)?;
         let first = |names: &[&str], keys: &[&str]| {
             names.iter().find_map(|name| variable(name)).or_else(|| keys.iter().find_map(|key| profile.value(key)))
         };
@@ -58,7 +56,7 @@ impl S3Settings {
             Some(Ok(ms @ 1_000..=3_600_000)) => Duration::from_millis(ms),
             Some(_) => return Err(invalid("OTTLA_S3_TIMEOUT_MS must be a number from 1000 to 3600000")),
         };
-        let credentials = Credentials::choose(&variable, &profile, &sts_url)?;
+        let credentials = Credentials::choose(variable, &profile, &sts_url)?;
         let ca_file = first(&["AWS_CA_BUNDLE"], &["ca_bundle"]);
         Ok(S3Settings { bucket_url, is_protected, region, credentials, ca_file, timeout })
     }

@@ -36,6 +36,10 @@ const ERROR_BYTES_MAX: u64 = 64 << 10;
 #[derive(Clone, Copy)]
 pub struct ObjectBytesMax(pub u64);
 
+/// The mark of a request for an object of which only the headers are read, as an extension of the request.
+#[derive(Clone, Copy)]
+pub struct OnlyHeaders;
+
 /// The connections to a store and to the service for its credentials. Clones share the connections.
 #[derive(Clone)]
 pub struct Transport {
@@ -72,6 +76,9 @@ impl Transport {
         let response = response.map_err(|error| explain(&server, &error, time_limit))?;
         let skew_seconds = skew_seconds(&response);
         self.state.lock().skew_seconds = skew_seconds;
+        if response.status().is_success() && head.extensions.get::<OnlyHeaders>().is_some() {
+            return Ok(response.map(|_| Vec::new().into()));
+        }
         if response.status() == StatusCode::PARTIAL_CONTENT && head.headers.contains_key(header::RANGE) {
             return Ok(response.map(|body| HttpResponseBody::new(Pieces { body, server, time_limit })));
         }
@@ -103,9 +110,9 @@ const TRUSTSTORE: &str = "ssl.truststore.location";
 fn explain(server: &str, error: &io::Error, time_limit: Duration) -> StoreError {
     match error.kind() {
         io::ErrorKind::FileTooLarge => StoreError::TooLarge,
-        io::ErrorKind::TimedOut => StoreError::Unavailable(format!("{server} did not respond within {time_limit:?}")),
+        io::ErrorKind::TimedOut => StoreError::NoResponse(format!("{server} did not respond within {time_limit:?}")),
         io::ErrorKind::InvalidData if server.starts_with("https") => tls_error(&format!("{server}: {error}")),
-        _ => StoreError::Unavailable(format!("no response from {server}: {error}")),
+        _ => StoreError::NoResponse(format!("no response from {server}: {error}")),
     }
 }
 
@@ -119,7 +126,7 @@ fn skew_seconds(response: &Response<WebBody>) -> Option<u64> {
     Some(date.duration_since(UNIX_EPOCH).ok()?.as_secs().abs_diff(Clock::real().now_ms().unsigned_abs() / 1_000))
 }
 
-fn for_library(error: StoreError) -> HttpError {
+fn as_http_error(error: StoreError) -> HttpError {
     HttpError::new(HttpErrorKind::Unknown, error)
 }
 
@@ -139,7 +146,7 @@ impl Body for Pieces {
         Poll::Ready(match self.body.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece) {
             Ok(0) => None,
             Ok(_) => Some(Ok(Frame::data(piece.into()))),
-            Err(error) => Some(Err(for_library(explain(&self.server, &error, self.time_limit)))),
+            Err(error) => Some(Err(as_http_error(explain(&self.server, &error, self.time_limit)))),
         })
     }
 }
@@ -149,7 +156,7 @@ impl HttpService for Transport {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let (head, body) = request.into_parts();
         let body = body.collect().await?.to_bytes();
-        self.send(head, &body).map_err(for_library)
+        self.send(head, &body).map_err(as_http_error)
     }
 }
 

@@ -30,7 +30,7 @@ impl Round<'_> {
     /// Removes expired objects if `error` says that the store is full.
     /// The stored manifest still lists these objects, because a full store refuses the updated manifest.
     pub(super) fn make_room_after(&self, error: &TierError) -> Step {
-        if !matches!(error, TierError::Store { error: StoreError::Full, .. }) || !self.leads || !self.may_remove()? {
+        if !matches!(error, TierError::Store { error: StoreError::Full(_), .. }) || !self.leads || !self.may_remove()? {
             return Ok(());
         }
         self.tiered.write_note(self.partition.reader(), Offset(0))?;

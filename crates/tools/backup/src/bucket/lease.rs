@@ -29,29 +29,22 @@ pub struct Lease {
 impl Lease {
     /// Takes the lease, and refuses a store that ignores the conditions of writes.
     pub fn for_writing(store: &Arc<Store>) -> Result<Lease, BackupError> {
-        let lease = Lease::take(store)?;
-        store.check_conditions(LOCK).map(|()| lease).map_err(failure(store, ""))
+        let (holder, version) = acquire(store)?;
+        // Before the renewals begin, because the check gives the object another version.
+        let checked = store.check_conditions(LOCK).inspect_err(|_| release(store, &version));
+        Lease::keep(store, holder, checked.map_err(failure(store, ""))?)
     }
 
     /// Takes the lease; returns `None` if the store refuses the write. A restore must work from a store that is
     /// read-only, full or partly down, and it checks all that it reads.
     pub fn for_reading(store: &Arc<Store>) -> Result<Option<Lease>, BackupError> {
-        match Lease::take(store) {
+        match acquire(store) {
             Err(BackupError::Store { .. }) => Ok(None),
-            taken => taken.map(Some),
+            taken => taken.and_then(|(holder, version)| Lease::keep(store, holder, version)).map(Some),
         }
     }
 
-    fn take(store: &Arc<Store>) -> Result<Lease, BackupError> {
-        let holder = format!("{} {:016x}", store.timeout().as_millis(), Rng::os().next_u64());
-        let taken = await_free(store).and_then(|free| {
-            let condition = free.as_ref().map_or(Condition::Absent, Condition::Unchanged);
-            store.put(LOCK, format!("{holder} 0\n").as_bytes(), condition)
-        });
-        let version = taken.map_err(|error| match error {
-            StoreError::Conflict => BackupError::Locked(store.name_of("")),
-            error => failure(store, LOCK)(error),
-        })?;
+    fn keep(store: &Arc<Store>, holder: String, version: Version) -> Result<Lease, BackupError> {
         let ((stop, stopped), shared) = (sync_channel(1), Arc::clone(store));
         let renewer =
             thread::Builder::new().name("lease".into()).spawn(move || hold(&shared, &holder, version, &stopped));
@@ -69,6 +62,19 @@ impl Drop for Lease {
         let _ = self.stop.send(());
         let _ = self.renewer.take().map(JoinHandle::join);
     }
+}
+
+/// Takes the lease. Returns the beginning of its object's content, and the version of that object.
+fn acquire(store: &Store) -> Result<(String, Version), BackupError> {
+    let holder = format!("{} {:016x}", store.timeout().as_millis(), Rng::os().next_u64());
+    let taken = await_free(store).and_then(|free| {
+        let condition = free.as_ref().map_or(Condition::Absent, Condition::Unchanged);
+        store.put(LOCK, format!("{holder} 0\n").as_bytes(), condition)
+    });
+    taken.map(|version| (holder, version)).map_err(|error| match error {
+        StoreError::Conflict => BackupError::Locked(store.name_of("")),
+        error => failure(store, LOCK)(error),
+    })
 }
 
 /// Waits until the lease is released or has expired, and returns the version of its object, if there is one. Fails
@@ -114,6 +120,10 @@ fn hold(store: &Store, holder: &str, mut version: Version, stopped: &Receiver<()
             Err(_) => {}
         }
     }
+    release(store, &version);
+}
+
+fn release(store: &Store, version: &Version) {
     // After a failure the lease expires.
-    let _ = store.put(LOCK, b"", Condition::Unchanged(&version));
+    let _ = store.put(LOCK, b"", Condition::Unchanged(version));
 }

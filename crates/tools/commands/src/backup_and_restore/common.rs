@@ -93,7 +93,7 @@ impl From<BackupError> for CommandError {
                 Some("`ottla backup prune DIR` frees space, with --records-before TIME also without a newer run"),
             ),
             BackupError::Store { source, .. } | BackupError::StoreSettings(source) => {
-                (CommandFailureKind::Failed, Some(source.advice()))
+                (CommandFailureKind::Failed, source.advice())
             }
             _ => (CommandFailureKind::Failed, None),
         };

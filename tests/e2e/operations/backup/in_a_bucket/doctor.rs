@@ -1,7 +1,7 @@
 //! Tests of `ottla doctor --store` with a bucket, and of the sources of credentials.
 
 use harness::http_proxy::response;
-use harness::seaweed::SECRET;
+use harness::s3_server::{S3Server, SECRET};
 use harness::tools::run;
 use harness::unused_address;
 
@@ -11,7 +11,7 @@ use crate::cli::json_lines;
 
 /// Checks that the first problem has `subject`, which is empty for none, and that the output has `part` and no secret.
 #[track_caller]
-fn assert_finds(place: &Place, subject: &str, part: &str) {
+pub fn assert_finds(place: &Place, subject: &str, part: &str) {
     let ended = run(&mut place.command("doctor --log-level trace --store"), b"");
     let all = String::from_utf8([&ended.stdout[..], &ended.stderr].concat()).unwrap();
     let problem = json_lines(&ended.stdout).into_iter().find(|line| line["severity"] != "OK").unwrap_or_default();
@@ -27,9 +27,6 @@ fn each_fault_of_a_store_is_named() {
     let at = |url: String| place.with("AWS_ENDPOINT_URL", &url);
     assert_finds(&at(format!("http://{}", unused_address())), "endpoint", "refused");
     assert_finds(&place.through(|_| response(200, "<html></html>")), "endpoint", "not with the API of S3");
-    let encrypted = at(format!("https://127.0.0.1:{}", place.server.tls_port));
-    assert_finds(&encrypted, "tls", "AWS_CA_BUNDLE");
-    assert_finds(&encrypted.with("AWS_CA_BUNDLE", place.server.home.path().join("cert.pem").to_str().unwrap()), "", "");
     assert_finds(&place.with("AWS_ACCESS_KEY_ID", "nobody"), "credentials", "does not know the access key");
     assert_finds(&place.with("AWS_SECRET_ACCESS_KEY", &format!("{SECRET}2")), "credentials", "secret key is wrong");
     assert_finds(&place.with("AWS_ACCESS_KEY_ID", "reader"), "permissions", "to write objects");
@@ -56,6 +53,25 @@ fn each_fault_of_a_store_is_named() {
     assert_finds(&without(b"412"), "conditions", "");
     assert_eq!(place.keys(), [""; 0]);
     assert!(without(b"412").failure(&source(), "backup").contains("does not support conditional writes"));
+}
+
+#[test(needs_tools)]
+fn a_private_authority_is_trusted_only_if_it_is_named() {
+    let place = Place::in_server(S3Server::seaweedfs_in(&std::env::temp_dir()));
+    let encrypted = place.with("AWS_ENDPOINT_URL", &format!("https://127.0.0.1:{}", place.server.tls_port));
+    assert_finds(&encrypted, "tls", "AWS_CA_BUNDLE");
+    assert_finds(&encrypted.with("AWS_CA_BUNDLE", place.server.home.path().join("cert.pem").to_str().unwrap()), "", "");
+}
+
+#[test(needs_tools)]
+fn each_kind_of_request_is_tried() {
+    let place = Place::new();
+    for kind in ["delimiter=", "x-amz-copy-source:", "if-none-match:", "if-match:", "range:", "DELETE "] {
+        let refusal = "<Error><Code>AccessDenied</Code><Message>no kms:Decrypt</Message></Error>";
+        let refusing =
+            place.through(move |one| if one.head.contains(kind) { response(403, refusal) } else { one.forward() });
+        assert_finds(&refusing, "permissions", "AccessDenied: no kms:Decrypt");
+    }
 }
 
 #[test(needs_tools)]

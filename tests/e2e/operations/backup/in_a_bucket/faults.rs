@@ -153,7 +153,7 @@ fn a_failing_store_ends_a_command_and_is_not_taken_for_damage() {
         assert_eq!(place.keys(), keys);
     }
     let error = failing("GET", ".batches", 403).failure(&broker, "backup verify");
-    assert!(error.contains(".batches: the permission to read") && !error.contains("damaged"), "{error}");
+    assert!(error.contains(".batches: a permission to read") && !error.contains("damaged"), "{error}");
     let silent = place.through(|_| OnceLock::<Vec<u8>>::new().wait().clone()).with("OTTLA_S3_TIMEOUT_MS", "1000");
     assert!(silent.failure(&broker, "backup").contains("did not respond within 1s"));
     place.objects(&broker, "backup");

@@ -1,10 +1,10 @@
-//! Runs commands with a bucket of SeaweedFS.
+//! Runs commands with a bucket of an S3 server.
 
 use std::process::Command;
 use std::sync::Arc;
 
 use harness::http_proxy::{self, ProxiedRequest};
-use harness::seaweed::Seaweed;
+use harness::s3_server::S3Server;
 use harness::tools::{output_of, run};
 use harness::{Broker, ottla_binary};
 use serde_json::Value;
@@ -14,7 +14,7 @@ use crate::cli::json_lines;
 /// An empty prefix in the bucket, and the whole environment of the commands that use it.
 #[derive(Clone)]
 pub struct Place {
-    pub server: Arc<Seaweed>,
+    pub server: Arc<S3Server>,
     pub url: String,
     prefix: &'static str,
     variables: Vec<(&'static str, String)>,
@@ -22,7 +22,11 @@ pub struct Place {
 
 impl Place {
     pub fn new() -> Place {
-        let (server, prefix) = (Arc::new(Seaweed::start()), "daily/kafka");
+        Place::in_server(S3Server::start())
+    }
+
+    pub fn in_server(server: S3Server) -> Place {
+        let (server, prefix) = (Arc::new(server), "daily/kafka");
         let variables = server.variables();
         Place { server, url: format!("s3://backups/{prefix}"), prefix, variables }
     }

@@ -68,7 +68,7 @@ structs! {
     }
     GivenUpOffsets { index, first, last }
     SourceGap { index, first, last, covered_end }
-    MirrorStop { kind, reason }
+    MirrorStop { kind, reason, is_acknowledged }
     MirrorChange { mirror, is_new, configs }
     MirrorConfig { name, value }
     LinkedAcl { id, resource_type, resource_name, pattern_type, principal, host, operation, permission_type }

@@ -7,6 +7,7 @@ use ureq::Agent;
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{ConnectProxyConnector, Connector as _, TcpConnector};
 
+use super::early_response::EarlyResponses;
 use super::proxy;
 use super::tls_transport::HttpsConnector;
 use super::url::Url;
@@ -31,7 +32,8 @@ impl WebAgent {
         let config = Agent::config_builder().proxy(proxy).max_redirects(0).http_status_as_error(false);
         let config = config.max_idle_connections(IDLE_MAX).max_idle_connections_per_host(IDLE_MAX);
         let config = config.user_agent("ottla").accept(accept).timeout_global(Some(time_limit)).build();
-        let connector = ConnectProxyConnector::default().chain(TcpConnector::default()).chain(HttpsConnector(tls));
+        let connector = ConnectProxyConnector::default().chain(TcpConnector::default());
+        let connector = connector.chain(EarlyResponses).chain(HttpsConnector(tls));
         Ok(WebAgent { inner: Agent::with_parts(config, connector, DefaultResolver::default()), through })
     }
 

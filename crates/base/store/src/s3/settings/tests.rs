@@ -5,6 +5,7 @@ use std::path::Path;
 use host::SimDisk;
 
 use super::*;
+use crate::s3::profile::trimmed;
 
 const CONFIG: &str = "\u{feff}[default]\r\nendpoint_url = http://localhost:1/ # ours\r\n\
     [profile b]\r\nservices = own\r\ns3 =\r\n  addressing_style = virtual\r\nregion=north\r\n\
@@ -17,7 +18,7 @@ fn chosen(variables: &str) -> String {
     disk.write_atomic(Path::new("/h/.aws/config"), CONFIG.as_bytes()).unwrap();
     disk.write_atomic(Path::new("/h/.aws/credentials"), b"[b]\nAWS_ACCESS_KEY_ID=i\naws_secret_access_key=s").unwrap();
     let variable = |name: &str| {
-        variables.split(' ').chain(["HOME=/h"]).find_map(|one| Some(one.strip_prefix(&format!("{name}="))?.to_owned()))
+        variables.split(' ').chain(["HOME=/h"]).find_map(|one| trimmed(one.strip_prefix(&format!("{name}="))?))
     };
     match S3Settings::read(&disk, "pail", &variable) {
         Ok(settings) => format!("{} {} {}", settings.bucket_url, settings.region, settings.credentials.source),

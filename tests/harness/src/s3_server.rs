@@ -1,6 +1,6 @@
-//! Installs SeaweedFS, an object store with the API of S3, and starts it on the loopback interface.
+//! Installs SeaweedFS or MinIO, two object stores with the API of S3, and starts them on the loopback interface.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use serde_json::json;
@@ -13,41 +13,73 @@ use crate::{repository_path, unused_port};
 pub const SECRET: &str = "never-shown";
 
 /// A server with the bucket `backups`.
-pub struct Seaweed {
+pub struct S3Server {
     process: Child,
     /// The port for HTTP.
     pub port: u16,
-    /// The port for HTTPS.
+    /// The port for HTTPS, which only SeaweedFS has.
     pub tls_port: u16,
     /// The directory with the data, and with the certificate `cert.pem`.
     pub home: TempDir,
 }
 
-impl Seaweed {
-    /// Starts a server, and waits until it takes writes. Ends the test as not run if SeaweedFS can't be installed.
-    pub fn start() -> Seaweed {
-        Seaweed::start_in(&std::env::temp_dir())
+impl S3Server {
+    /// Starts the server that `OTTLA_S3_SERVER` names, by default SeaweedFS, and waits until it takes writes. Ends the
+    /// test as not run if the server can't be installed.
+    pub fn start() -> S3Server {
+        match std::env::var("OTTLA_S3_SERVER").as_deref() {
+            Ok("minio") => S3Server::minio(),
+            Ok("seaweedfs") | Err(_) => S3Server::seaweedfs_in(&std::env::temp_dir()),
+            Ok(other) => panic!("OTTLA_S3_SERVER is {other}, but only seaweedfs and minio are known"),
+        }
     }
 
-    /// Like [`Seaweed::start`], with the data in a new directory in `parent`.
-    pub fn start_in(parent: &Path) -> Seaweed {
-        if !Command::new(repository_path("tests/foreign/setup.sh")).arg("seaweedfs").status().unwrap().success() {
-            testkit::cannot_run("SeaweedFS could not be installed; that needs micromamba");
-        }
+    /// Starts SeaweedFS, with the data in a new directory in `parent`.
+    pub fn seaweedfs_in(parent: &Path) -> S3Server {
+        let programs = install("seaweedfs");
         let (home, port, tls_port) = (tempfile::tempdir_in(parent).unwrap(), unused_port(), unused_port());
         write_identities(home.path());
         let options = "-logtostderr server -dir=. -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false \
             -master.volumeSizeLimitMB=256 -volume.max=128 -volume.minFreeSpace=0 -filer.localSocket=filer.sock \
             -s3 -s3.ip.bind=127.0.0.1 -s3.port.iceberg=0 -s3.config=users.json -s3.localSocket=s3.sock \
             -s3.cert.file=cert.pem -s3.key.file=key.pem";
-        let mut command = Command::new(repository_path("target/foreign/seaweedfs/bin/weed"));
+        let mut command = Command::new(programs.join("weed"));
         command.env_clear().current_dir(&home).args(options.split(' ')).stdout(Stdio::null()).stderr(Stdio::null());
         command.args(["master", "volume", "filer"].map(|part| format!("-{part}.port={}", unused_port())));
         command.args(["master", "volume", "filer", "s3"].map(|part| format!("-{part}.port.grpc={}", unused_port())));
         command.args([format!("-s3.port={port}"), format!("-s3.port.https={tls_port}")]);
-        let server = Seaweed { process: command.spawn().unwrap(), port, tls_port, home };
+        let server = S3Server { process: command.spawn().unwrap(), port, tls_port, home };
         testkit::wait_for_ok(|| server.request("PUT", "", b""));
         testkit::wait_for_ok(|| server.request("PUT", "/ready", &[0; 100_000]));
+        server
+    }
+
+    fn minio() -> S3Server {
+        let (programs, home, port) = (install("minio"), tempfile::tempdir().unwrap(), unused_port());
+        let (address, dir) = (format!("127.0.0.1:{port}"), home.path().to_owned());
+        let command = |name: &str, words: &str| {
+            let mut command = Command::new(programs.join(name));
+            command.args(words.split(' ')).env_clear().env("HOME", &dir).current_dir(&dir);
+            command.envs([("MINIO_ROOT_USER", "writer"), ("MINIO_ROOT_PASSWORD", SECRET), ("MINIO_BROWSER", "off")]);
+            command.envs([("MINIO_UPDATE", "off"), ("MC_HOST_s", &format!("http://writer:{SECRET}@{address}"))]);
+            command
+        };
+        let mut minio = command("minio", &format!("server data --address {address}"));
+        let process = minio.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let server = S3Server { process, port, tls_port: 0, home };
+        let reads =
+            json!({"Effect": "Allow", "Action": ["s3:GetObject", "s3:ListBucket"], "Resource": "arn:aws:s3:::*"});
+        let policy = json!({"Version": "2012-10-17", "Statement": [reads]});
+        std::fs::write(dir.join("reads.json"), policy.to_string()).unwrap();
+        testkit::wait_until("MinIO is ready", || command("mc", "mb s/backups").output().unwrap().status.success());
+        for words in [
+            "anonymous set public s/backups",
+            &format!("admin user add s reader {SECRET}"),
+            "admin policy create s reads reads.json",
+            "admin policy attach s reads --user reader",
+        ] {
+            output_of(&mut command("mc", words), b"");
+        }
         server
     }
 
@@ -76,14 +108,22 @@ impl Seaweed {
     }
 }
 
-impl Drop for Seaweed {
+impl Drop for S3Server {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }
 
-/// Writes the users and the certificate of a server into `home`.
+/// Installs the server `name`, and returns the directory of its programs.
+fn install(name: &str) -> PathBuf {
+    if !Command::new(repository_path("tests/foreign/setup.sh")).arg(name).status().unwrap().success() {
+        testkit::cannot_run(format!("{name} could not be installed; that needs micromamba"));
+    }
+    repository_path(format!("target/foreign/{name}/bin"))
+}
+
+/// Writes the users and the certificate of SeaweedFS into `home`.
 fn write_identities(home: &Path) {
     let user = |name: &str, actions: &[&str]| json!({"name": name, "credentials": [{"accessKey": name, "secretKey": SECRET}], "actions": actions});
     let anonymous = json!({"name": "anonymous", "actions": ["Admin"]});
