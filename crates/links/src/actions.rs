@@ -9,11 +9,12 @@ use std::time::Duration;
 use api::node::random_id;
 use backup::cut::log_offsets::{self, LogOffsets};
 use client::{AclFilter, Isolation, OffsetSpec};
+use metadata::features::SAFE_DEFAULTS;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use tokio::time::timeout;
 use wire::messages::alter_link::{LinkAlteration, action};
-use wire::messages::commit_link::{LinkChange, LinkSettings, LinkState, stop_kind};
+use wire::messages::commit_link::{LinkChange, LinkSettings, LinkState, MirrorStop, stop_kind};
 use wire::messages::describe_links::LinkStatus;
 use wire::messages::sync_link::LinkWork;
 
@@ -53,6 +54,10 @@ pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) ->
         }
         action::CONFIGURE => check_change(cx, link, &request.settings).await?,
         action::DELETE if link.state.has_ended() => check_floors(&brokers::status(cx, link.id).await?)?,
+        // An older controller would drop the acknowledgement.
+        action::ACKNOWLEDGE if let Some(node) = image.node_below_ottla_level(SAFE_DEFAULTS) => {
+            return Err(LinkError::new(format!("node {node} must be upgraded first")));
+        }
         action::ACCEPT_GAP => starts = in_time(starts_of_expired(&Source::new(cx, Arc::clone(link)))).await?,
         _ => {}
     }
@@ -61,6 +66,8 @@ pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) ->
         change_link(&request, change)?;
         if [action::RESUME, action::ACCEPT_GAP].contains(&request.action) {
             resume_mirrors(&request, links, &starts, cx.node.clock.now_ms(), change)?;
+        } else if request.action == action::ACKNOWLEDGE {
+            acknowledge(&request.topics, links, change)?;
         }
         Ok(())
     };
@@ -99,6 +106,7 @@ fn change_link(request: &LinkAlteration, change: &mut LinkChange) -> Result<(), 
             return Err(LinkError::new(format!("it is {}", state.name())));
         }
         (action::CONFIGURE, _) => link.settings = request.settings.clone(),
+        (action::ACKNOWLEDGE, _) => {}
         (action::PAUSE, _) => link.state = LinkState::Paused,
         (action::RESUME | action::ACCEPT_GAP, _) => link.state = LinkState::Running,
         (code, _) => return Err(LinkError::new(format!("the action {code} is unknown"))),
@@ -117,7 +125,8 @@ fn resume_mirrors(
     let mut unknown: std::collections::BTreeSet<_> = request.topics.iter().collect();
     // The stored checkpoint lacks these mirrors, even if the coordinator's clock is ahead.
     let running_since_ms = now_ms.max(change.link.checkpoint_ms.saturating_add(1));
-    for old in links.mirrors_of(change.link.id).filter(|one| unknown.remove(&one.name) || request.topics.is_empty()) {
+    let is_implied = |one: &MirrorRecord| request.topics.is_empty() && !one.is_acknowledged();
+    for old in links.mirrors_of(change.link.id).filter(|one| unknown.remove(&one.name) || is_implied(one)) {
         let Some(stop) = &old.stop else { continue };
         let mut mirror = MirrorRecord { stop: None, running_since_ms, ..MirrorRecord::clone(old) };
         if let Some(starts) = starts.get(&mirror.source_id) {
@@ -127,6 +136,19 @@ fn resume_mirrors(
             mirror.tombstones_ms = NEEDS_NO_TOMBSTONES;
         }
         change.mirrors.push(commits::replaced(mirror));
+    }
+    unknown.first().map_or(Ok(()), |name| Err(LinkError::new(format!("it has no mirror `{name}`"))))
+}
+
+/// Adds the mirrors `topics` to `change`, with their stops acknowledged.
+fn acknowledge(topics: &[Arc<str>], links: &Links, change: &mut LinkChange) -> Result<(), LinkError> {
+    let mut unknown = BTreeSet::from_iter(topics);
+    for old in links.mirrors_of(change.link.id).filter(|one| unknown.remove(&one.name)) {
+        let deleted = old.stop.clone().filter(|stop| &*stop.kind == stop_kind::DELETED);
+        let stop =
+            deleted.ok_or_else(|| LinkError::new(format!("the mirror `{}` has not stopped as deleted", old.name)))?;
+        let stop = Some(MirrorStop { is_acknowledged: true, ..stop });
+        change.mirrors.push(commits::replaced(MirrorRecord { stop, ..MirrorRecord::clone(old) }));
     }
     unknown.first().map_or(Ok(()), |name| Err(LinkError::new(format!("it has no mirror `{name}`"))))
 }

@@ -75,7 +75,7 @@ impl Source {
     async fn read_profile(&self) -> Result<Client, LinkError> {
         let (node, read, name) =
             (self.cx.node.config.node_id, self.cx.read_profile, Arc::clone(&self.link.settings.profile));
-        let unset = || LinkError::new(format!("node {node} has no profiles: start it with ottla.link.profiles.dir"));
+        let unset = || LinkError::new(format!("node {node} has no profiles: its ottla.link.profiles.dir is empty"));
         let dir = self.cx.node.config.link_profiles_dir.clone().ok_or_else(unset)?;
         let client_id = format!("ottla-link-{}", self.link.name);
         let config = ClientConfig { client_id, request_timeout: REQUEST_TIMEOUT, ..ClientConfig::default() };

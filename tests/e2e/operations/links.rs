@@ -251,8 +251,9 @@ fn assert_migrates(source: &Broker, target: &Broker) {
     assert_eq!(values(target, "orders"), "first second committed last own too added");
 
     write(source, "later", "forgotten");
-    until_shown(target, "lacks 1 offset");
-    on(target, "link delete old");
+    let named = "the records of `later` that were not copied begin at offset 1 of partition 0";
+    assert!(until_shown(target, "lacks 1 offset")["notes"].to_string().contains(named));
+    assert_eq!(on(target, "link delete old")[0]["notes"], json!([format!("at the source, {named}")]));
     assert_eq!(on(target, "link list"), [""; 0]);
 }
 

@@ -23,14 +23,16 @@ use super::share_progress::ShareProgress;
 use super::{deleted_offsets, quiet};
 use crate::brokers;
 use crate::commits::{self, Edit, replaced};
-use crate::decide::checkpoint::{Mirrors, is_unchanged, only_seems_included, should_store_time, skip_processed};
+use crate::decide::checkpoint::{
+    Mirrors, follows_break, is_unchanged, least_needed, only_seems_included, should_store_time, skip_processed,
+};
 use crate::decide::selection::Selection;
 use crate::decide::topics::stop;
 use crate::error::LinkError;
 use crate::progress::{LinkProgress, age_ms};
 use crate::source::Source;
 
-/// The largest number of cuts that wait for the mirrors. The oldest ones stay, so a link that lags still reaches some.
+/// The largest number of cuts that wait for the mirrors.
 const WAITING_MAX: usize = 8;
 
 /// The checkpoints of one link, during one tenure of its coordinator.
@@ -95,9 +97,16 @@ impl<'c> Checkpoints<'c> {
         let cut = Rc::new(TimedCut { topics, time_ms, began, ended, has_final_offsets });
         self.first_unchanged.get_or_insert_with(|| Rc::clone(&cut));
         self.unannounced = Some(Rc::clone(&cut));
-        self.waiting.truncate(WAITING_MAX - 1);
         self.waiting.push_back(cut);
+        if self.waiting.len() > WAITING_MAX {
+            self.waiting.remove(least_needed(&self.ages_ms()));
+        }
         Ok(())
+    }
+
+    /// Returns the time since the last read of each waiting cut.
+    fn ages_ms(&self) -> Vec<i64> {
+        self.waiting.iter().map(|cut| age_ms(Some(cut.ended))).collect()
     }
 
     async fn read_topics(&self, admin: &Admin) -> Result<Vec<TopicCut>, LinkError> {
@@ -137,7 +146,7 @@ impl<'c> Checkpoints<'c> {
     /// Applies the newest cut that the mirrors have reached.
     pub async fn advance(&mut self) -> Result<(), LinkError> {
         // Before the request, so that no confirmation seems later than it was.
-        let ages: Vec<i64> = self.waiting.iter().map(|cut| age_ms(Some(cut.ended))).collect();
+        let ages = self.ages_ms();
         let status = brokers::status(&self.source.cx, self.source.link.id).await?;
         let mirrors = Mirrors::new(&status.mirrors, &status.report.skipped);
         if let Some(cut) = self.unannounced.clone() {
@@ -165,6 +174,9 @@ impl<'c> Checkpoints<'c> {
         }
         if !should_store_time(&status, cut.time_ms) {
             return Ok(());
+        }
+        if follows_break(&status.link, cut.time_ms, self.source.cx.node.config.groups.settings.offsets_retention) {
+            groups::renew(&self.source.cx, status.link.id).await?;
         }
         let store_time: Edit<'_> = &|links, request| {
             if counts(links) {

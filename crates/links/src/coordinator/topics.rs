@@ -147,7 +147,7 @@ async fn stop_after_accidents(source: &Source, listed: &[Topic]) -> Result<(), L
     let described = SourceTopics::read(client, unlisted.iter().map(|mirror| &*mirror.name).collect()).await?;
     let stops = unlisted.into_iter().filter_map(|mirror| {
         let stop = accident(mirror, described.named(&mirror.name)?.as_ref())?;
-        (mirror.stop.as_ref() != Some(&stop)).then(|| (Arc::clone(mirror), stop))
+        mirror.stop.as_ref().is_none_or(|known| known.kind != stop.kind).then(|| (Arc::clone(mirror), stop))
     });
     commits::stop(&source.cx, source.link.id, stops.collect()).await
 }

@@ -15,6 +15,32 @@ const BUDGET_BYTES: usize = 128 << 20;
 const FETCH_TIME: Duration = Duration::from_secs(2);
 /// The largest such factor, because a line may let a short burst pass at more than its rate.
 const GROWTH_MAX: f64 = 8.0;
+/// The size that a consumer with default settings requests for a partition, in bytes.
+const CONSUMER_BYTES: usize = 1 << 20;
+
+/// The largest size that one partition requests. Kafka gives up a read from its tiered storage after half a second,
+/// and then responds without records. So the size falls when records are withheld, and rises slowly when they come.
+#[derive(Clone, Copy)]
+pub struct PartitionPace(usize);
+
+impl PartitionPace {
+    pub const UNLIMITED: PartitionPace = PartitionPace(FETCH_BYTES_MAX);
+
+    /// Returns the size for the partition in a fetch of `allowed` bytes.
+    pub fn limit(self, allowed: usize) -> usize {
+        self.0.min(allowed)
+    }
+
+    /// Returns the pace after a fetch of `allowed` bytes that had room for the partition's records, and lacked them.
+    pub fn after_withholding(self, allowed: usize) -> PartitionPace {
+        PartitionPace((self.limit(allowed) / 4).max(CONSUMER_BYTES))
+    }
+
+    /// Returns the pace after a response with records of the partition.
+    pub fn after_records(self) -> PartitionPace {
+        PartitionPace((self.0 + self.0 / 8).min(FETCH_BYTES_MAX))
+    }
+}
 
 /// The limits that all streams of a link on one broker share.
 pub struct Pace {
@@ -57,6 +83,24 @@ impl Pace {
             time if time > FETCH_TIME => (allowed / 2).max(FETCH_BYTES_MIN),
             time if bytes >= allowed / 2 => allowed * FETCH_TIME.div_duration_f64(time).min(GROWTH_MAX) as usize,
             _ => allowed,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_source_that_withholds_large_reads_fills_most_fetches() {
+        for readable in [CONSUMER_BYTES, 3 << 20, 11 << 20] {
+            let (mut pace, mut filled) = (PartitionPace::UNLIMITED, 0);
+            for _ in 0..100 {
+                let is_filled = pace.limit(FETCH_BYTES_MAX) <= readable;
+                pace = if is_filled { pace.after_records() } else { pace.after_withholding(FETCH_BYTES_MAX) };
+                filled += usize::from(is_filled);
+            }
+            assert!(filled >= if readable == CONSUMER_BYTES { 45 } else { 85 }, "{filled} for {readable}");
         }
     }
 }

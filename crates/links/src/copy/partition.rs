@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use wire::ErrorCode;
 use wire::messages::commit_link::{MirrorStop, SourceGap};
 
+use super::pace::PartitionPace;
 use crate::commits::Finding;
 use crate::decide::cursor::{Compaction, CopyError, Cursor};
 use crate::decide::topics::{given_up_in, noted_gaps_end, stop, tombstones_ms};
@@ -53,6 +54,7 @@ pub struct PartitionCopy {
     progress: SharedProgress,
     /// The time since which responses have had room for the partition's next records, but have lacked them.
     withheld_since: Option<Instant>,
+    pace: PartitionPace,
     /// The offset at which the source has last reported damage.
     damaged_at: Option<Offset>,
     retry_at: Instant,
@@ -82,6 +84,7 @@ impl PartitionCopy {
             cursor: None,
             source_ends: None,
             withheld_since: None,
+            pace: PartitionPace::UNLIMITED,
             damaged_at: None,
             retry_at: Instant::now(),
             pause: RETRY_PAUSE.0,
@@ -149,15 +152,26 @@ impl PartitionCopy {
         Ok(())
     }
 
-    /// Returns the partition's part of the next fetch; `None` without a cursor.
-    pub fn next_fetch(&self) -> Option<LogFetch> {
+    /// Returns the partition's part of the next fetch, which has `allowed` bytes; `None` without a cursor.
+    pub fn next_fetch(&self, allowed: usize) -> Option<LogFetch> {
         Some(LogFetch {
             offset: self.cursor?.next,
             topic: Arc::clone(&self.led.mirror.name),
             topic_id: self.led.mirror.source_id,
             partition: self.led.log.index(),
             leader_epoch: self.source_epoch,
+            max_bytes: self.pace.limit(allowed) as i32,
         })
+    }
+
+    /// Adapts the size of the next request to the response for `fetched`, which had `bytes` of the `allowed` ones.
+    pub fn adapt_size(&mut self, fetched: &LogFetch, bytes: usize, allowed: usize) {
+        let Some((cursor, ends)) = self.cursor.zip(self.source_ends) else { return };
+        if cursor.next > fetched.offset {
+            self.pace = self.pace.after_records();
+        } else if cursor.next < ends.last_stable && bytes < allowed / 2 {
+            self.pace = self.pace.after_withholding(allowed);
+        }
     }
 
     /// Takes a response. Returns the work for it; `None` if the log stays as it is.
@@ -229,7 +243,7 @@ impl PartitionCopy {
             |Range { start, end }| SourceGap { index, first: start, last: end + -1, covered_end: source_end.max(end) };
         let (error, finding) = match error {
             CopyError::Retry(error) => (error, None),
-            CopyError::Accident(MirrorStop { kind, reason }) => {
+            CopyError::Accident(MirrorStop { kind, reason, .. }) => {
                 let error = LinkError::new(reason);
                 let stop = stop(&kind, format!("in partition {index}, {error}"));
                 (error, Some(Finding::Stop(stop)))

@@ -107,10 +107,10 @@ impl Stream {
         let allowed = self.copier.pace.limit(self.fetch_bytes);
         self.await_followers().await;
         self.open_cursors().await?;
-        // Without a fetch session the first partitions would fill every response.
+        // One busy partition may fill the response. Without a fetch session, it would always be the first one.
         let first = self.partitions.len().min(1);
         self.partitions.rotate_left(first);
-        let fetches = self.partitions.iter().enumerate().filter_map(|(at, one)| Some((at, one.next_fetch()?)));
+        let fetches = self.partitions.iter().enumerate().filter_map(|(at, one)| Some((at, one.next_fetch(allowed)?)));
         let (places, wanted): (Vec<usize>, Vec<_>) = fetches.unzip();
         let Some(fetcher) = self.fetcher.as_mut().filter(|_| !wanted.is_empty()) else {
             sleep(IDLE_PAUSE).await;
@@ -125,8 +125,6 @@ impl Stream {
             max_wait: if has_new { Duration::ZERO } else { FETCH_WAIT },
             min_bytes: 1,
             max_bytes: allowed as i32,
-            // One busy partition may fill the response. The source and the rotation give the next one to the others.
-            max_partition_bytes: allowed as i32,
             isolation: Isolation::ReadCommitted,
             ..ConsumerConfig::default()
         };
@@ -142,7 +140,10 @@ impl Stream {
                 self.check_topic_ids(&places).await?;
             }
             self.append(&places, fetched).await?;
-            places.iter().for_each(|at| self.partitions[*at].confirm(sent, bytes == 0));
+            for (at, fetch) in places.iter().zip(&wanted) {
+                self.partitions[*at].adapt_size(fetch, bytes, allowed);
+                self.partitions[*at].confirm(sent, bytes == 0);
+            }
         } else if !fetched.throttle.is_zero() {
             // Kafka refuses each fetch that would exceed the quota, perhaps with many short pauses.
             self.partitions.iter().for_each(|one| one.delay(Delay::Quota, Instant::now()));

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use backup::GroupOffset;
 use backup::cut::TopicCut;
 use backup::cut::decisions::{has_reached, held_offsets};
 use metadata::image::Links;
 use record::{Offset, PartitionIndex, TopicId, Uuid};
-use wire::messages::commit_link::{CheckpointEndsRecord, LinkSettings, MirrorRecord, TopicNote};
+use wire::messages::commit_link::{CheckpointEndsRecord, LinkRecord, LinkSettings, MirrorRecord, TopicNote};
 use wire::messages::describe_links::{LinkStatus, MirrorPartition, MirrorStatus};
 use wire::messages::sync_link::{LinkedGroup, LinkedOffset};
 
@@ -191,6 +192,14 @@ pub fn should_store_time(LinkStatus { link, mirrors, .. }: &LinkStatus, time_ms:
         || mirrors.iter().any(|one| is_first(one.mirror.running_since_ms))
 }
 
+/// Returns whether a checkpoint at `time_ms` is the first one after a break that is long beside the `retention` of
+/// offsets.
+pub fn follows_break(link: &LinkRecord, time_ms: i64, retention: Duration) -> bool {
+    const BREAK_MAX: Duration = Duration::from_hours(1);
+    let usual_ms = stored_every_ms(&link.settings) + u64::from(link.settings.checkpoint_interval_ms.unsigned_abs());
+    Duration::from_millis(time_ms.abs_diff(link.checkpoint_ms).saturating_sub(usual_ms)) > BREAK_MAX.min(retention / 4)
+}
+
 /// Returns whether the time of a checkpoint would vouch for a `mirror` that it has not `included`. A cut that is read
 /// while a resumption waits for its commit is later than the resumption, and still lacks the mirror.
 pub fn only_seems_included(mirror: &MirrorRecord, included: &Runs, time_ms: i64) -> bool {
@@ -204,6 +213,14 @@ pub fn without_lost_checkpoint(mut status: LinkStatus) -> LinkStatus {
         (status.link.checkpoint_ms, status.report.checkpoint_age_ms) = (-1, -1);
     }
     status
+}
+
+/// Returns the position of the waiting cut that is needed least, for at least three cuts with these `ages_ms`. The
+/// others stay spread from the oldest to the newest. So a link reaches some however long it lags, and also if it can
+/// never reach the older ones, as after the deletion of a topic.
+pub fn least_needed(ages_ms: &[i64]) -> usize {
+    let inner = (1..ages_ms.len() - 1).rev();
+    inner.min_by_key(|at| ages_ms[at - 1] - ages_ms[at + 1]).expect("a cut lies between the oldest and the newest")
 }
 
 /// Returns whether no end and no group has moved between two cuts.
@@ -263,6 +280,24 @@ mod tests {
             cases.map(|(runs, time_ms)| only_seems_included(&resumed, &runs, time_ms)),
             [false, true, true, false]
         );
+    }
+
+    #[test]
+    fn a_link_that_lags_reaches_recent_cuts_behind_ones_that_it_can_never_reach() {
+        const UNREACHABLE: i64 = 20;
+        for lag in [3, 18, 100] {
+            let (mut waiting, mut applied) = (Vec::new(), 0);
+            for now in 0..UNREACHABLE + 10 * lag {
+                waiting.push(now);
+                if waiting.len() > 8 {
+                    waiting.remove(least_needed(&Vec::from_iter(waiting.iter().map(|at| now - at))));
+                }
+                if let Some(reached) = waiting.iter().rposition(|at| (UNREACHABLE..=now - lag).contains(at)) {
+                    applied = waiting.drain(..=reached).next_back().unwrap();
+                }
+                assert!(now < UNREACHABLE + 3 * lag || now - applied <= 2 * lag, "lag {lag}: {applied} at {now}");
+            }
+        }
     }
 
     #[test]

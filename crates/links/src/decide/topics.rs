@@ -25,7 +25,7 @@ const OF_SCHEMA_TOPIC: [(&str, &str); 2] = [("flush.messages", "1"), ("unclean.l
 
 /// Returns a stop of the kind `kind`.
 pub fn stop(kind: &str, reason: impl Into<Arc<str>>) -> MirrorStop {
-    MirrorStop { kind: kind.into(), reason: reason.into() }
+    MirrorStop { kind: kind.into(), reason: reason.into(), is_acknowledged: false }
 }
 
 /// Returns the accident that the source's description of a mirror's topic shows. A denial or an outage is none.

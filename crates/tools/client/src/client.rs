@@ -467,6 +467,9 @@ impl Client {
         if let Some(address) = &self.pinned {
             return self.connection(address, ConnectionPurpose::Requests).await;
         }
+        // A node that others have replaced closes the connection after each response about leaders.
+        let preferred = self.known().preferred.clone();
+        preferred.filter(|address| self.was_closed(address)).inspect(|closed| self.known().pass_over(closed));
         // The bootstrap addresses come last: they lead to the cluster when all known brokers have moved.
         let mut addresses = self.known().addresses();
         addresses.extend(self.shared.bootstrap.iter().cloned());
@@ -481,6 +484,18 @@ impl Client {
             }
         }
         Err(first_error.expect("a list of addresses is never empty"))
+    }
+
+    /// Returns whether the last connection for requests to `address` has ended. Forgets it, so that the broker gets
+    /// another turn later.
+    fn was_closed(&self, address: &Address) -> bool {
+        let slot = self.shared.slots.lock().get(&(address.clone(), ConnectionPurpose::Requests)).cloned();
+        let Some(mut state) = slot.as_ref().and_then(|slot| slot.try_lock().ok()) else { return false };
+        let is_closed = matches!(&*state, ConnectionState::Open(connection) if !connection.is_open());
+        if is_closed {
+            *state = ConnectionState::default();
+        }
+        is_closed
     }
 
     /// Sends a request to any broker that can be reached. The request may be sent twice, so it must be safe to repeat.

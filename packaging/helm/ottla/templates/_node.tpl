@@ -121,12 +121,16 @@ spec:
         - {name: data, mountPath: /var/lib/ottla}
         - {name: chart, mountPath: /etc/ottla/chart, readOnly: true}
         - {name: profile, mountPath: /run/ottla, readOnly: true}
+        {{- if not (contains "/etc/ottla/links" (toJson .Values.extraVolumeMounts)) }}
+        - {name: link-profiles, mountPath: /etc/ottla/links, readOnly: true}
+        {{- end }}
         {{- include "ottla.credentialMounts" . | indent 8 }}
         {{- with $s3.mounts }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
   volumes:
     - {name: chart, configMap: {name: {{ include "ottla.name" . }}}}
     - {name: profile, emptyDir: {medium: Memory}}
+    - {name: link-profiles, secret: {secretName: {{ include "ottla.name" . }}-links, optional: true, defaultMode: 0440}}
     {{- include "ottla.credentialVolumes" (list . "ca.crt" "tls.crt" "tls.key") | indent 4 }}
     {{- with $s3.volumes }}{{ toYaml . | nindent 4 }}{{ end }}
     {{- with .Values.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}

@@ -67,6 +67,41 @@ fn deleted_topics_and_missed_records_stop_their_mirrors() {
 }
 
 #[test]
+fn an_acknowledged_deletion_is_a_note_until_the_source_has_another_topic_of_that_name() {
+    let (source, target, _profiles) = pair();
+    for topic in ["gone", "again", "healthy"] {
+        on(&source, &format!("topic create {topic}"));
+        write(&source, topic, "a b");
+    }
+    on(&target, CREATE);
+    catch_up(&target);
+    on(&source, "topic delete gone again");
+    ["gone", "again"].into_iter().for_each(|topic| assert_stops(&target, topic, "deleted"));
+    assert!(ended(&target, &["cluster", "--check"]).1.contains("ottla link acknowledge old again"));
+    assert_refused(&target, "link acknowledge old gone healthy", "`healthy` has not stopped");
+    assert_refused(&target, "link acknowledge old gone other", "no mirror `other`");
+    assert!(
+        status(&target)["problems"].to_string().contains("so have 1 more"),
+        "a refused command has changed something"
+    );
+
+    on(&target, "link acknowledge old gone again");
+    on(&target, "link pause old");
+    on(&target, "link resume old");
+    catch_up(&target);
+    assert_eq!(ended(&target, &["cluster", "--check"]).0, Some(0));
+    assert!(until_shown(&target, "stay here until you delete them")["lag_records"] == 0);
+    assert_refused(&target, "produce gone", "read-only mirror");
+
+    on(&source, "topic create again");
+    assert_stops(&target, "again", "re-created");
+    assert_refused(&target, PROMOTE, "`again` has stopped");
+    on(&target, "link resync old again");
+    on(&target, PROMOTE);
+    assert_eq!(values(&target, "gone"), "a b");
+}
+
+#[test]
 fn records_that_kafka_streams_has_processed_and_deleted_are_no_accident() {
     const TOPICS: [&str; 2] = ["app-repartition", "expiring-repartition"];
     let (source, target, _profiles) = pair();

@@ -1,5 +1,7 @@
 //! Changes at the source while its link doesn't run, delays of a link, and the retention of mirrors.
 
+use std::time::Duration;
+
 use harness::Broker;
 use serde_json::json;
 
@@ -99,4 +101,37 @@ fn the_status_blames_no_silence_of_the_source_for_a_slow_line_or_the_rate_limit(
         let said = until_shown(&target, "is unknown").to_string();
         assert!(said.contains(cause), "{said}");
     }
+}
+
+/// The shortest retention of offsets is a minute.
+#[test(long)]
+fn a_group_is_forgotten_only_after_a_reachable_source_has_long_lacked_it() {
+    let brief = ["--set", "offsets.retention.minutes=1", "--set", "offsets.retention.check.interval.ms=100"];
+    let [(source, target, _profiles), (mut away, waiting, _others)] = [(); 2].map(|()| {
+        let profiles = Profiles::new();
+        let (source, target) = (profiles.broker(&[]), profiles.broker(&brief));
+        profiles.add("old", source.bootstrap());
+        on(&source, "topic create orders");
+        write(&source, "orders", "a");
+        ["idle", "deleted"].into_iter().for_each(|group| super::commit(&source, group, "orders", 1));
+        on(&target, CREATE);
+        catch_up(&target);
+        (source, target, profiles)
+    });
+    let offset = |broker, group| super::committed(broker, group, "orders");
+    on(&waiting, "link pause old");
+    on(&away, "group delete deleted");
+    assert!(away.stop().success());
+    on(&waiting, "link resume old");
+    catch_up(&target);
+    on(&source, "group delete deleted");
+    testkit::pass_time(Duration::from_secs(50), "most of the retention");
+    assert_eq!(offset(&target, "deleted"), Some(1));
+    assert_eventually!(offset(&target, "deleted").is_none(), "the standby keeps the group");
+    assert_eq!(offset(&target, "idle"), Some(1));
+
+    away.start_again_there();
+    catch_up(&waiting);
+    testkit::pass_time(Duration::from_secs(3), "checkpoints and scans for expired offsets");
+    assert_eq!([offset(&waiting, "idle"), offset(&waiting, "deleted")], [Some(1); 2]);
 }

@@ -23,6 +23,8 @@ pub mod action {
     pub const DELETE: i8 = 9;
     /// Has the link take its next checkpoint now.
     pub const CHECKPOINT: i8 = 10;
+    /// Accepts that the source has deleted the topics of some mirrors.
+    pub const ACKNOWLEDGE: i8 = 11;
 }
 
 /// A request to change one link.
@@ -40,7 +42,7 @@ pub struct LinkAlteration {
     pub action: i8,
     /// The settings of a link that is created or configured.
     pub settings: LinkSettings,
-    /// The mirrors that resume; empty for all.
+    /// The mirrors that are acknowledged, or that resume; all resume if it is empty.
     pub topics: Vec<Arc<str>>,
     /// The number of offsets that a failover leaves unused in each partition.
     pub gap: i64,

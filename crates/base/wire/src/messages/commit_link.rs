@@ -208,6 +208,14 @@ pub struct MirrorRecord {
     pub given_up: Vec<GivenUpOffsets>,
 }
 
+impl MirrorRecord {
+    /// Returns whether the mirror only keeps the records of a topic that the source has deleted, and an operator knows
+    /// that.
+    pub fn is_acknowledged(&self) -> bool {
+        self.stop.as_ref().is_some_and(|stop| stop.is_acknowledged)
+    }
+}
+
 /// Offsets whose records the source has given up before their copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Message)]
 pub struct GivenUpOffsets {
@@ -250,6 +258,9 @@ pub struct MirrorStop {
     /// One of the names in [`stop_kind`].
     pub kind: Arc<str>,
     pub reason: Arc<str>,
+    /// `true` if an operator knows that the source has deleted the topic, so that the stop is no problem.
+    #[kafka(tag = 0)]
+    pub is_acknowledged: bool,
 }
 
 /// The kinds of accidents that stop a mirror. Programs rely on these names.

@@ -155,6 +155,13 @@ pub struct MirrorPartition {
     pub is_damaged: bool,
 }
 
+impl LinkStatus {
+    /// Returns the mirrors that should follow the source: all except the acknowledged ones.
+    pub fn following(&self) -> impl Iterator<Item = &MirrorStatus> {
+        self.mirrors.iter().filter(|of| !of.mirror.is_acknowledged())
+    }
+}
+
 impl MirrorStatus {
     /// Returns whether a partition lacks records of the last checkpoint.
     pub fn has_lost_records(&self) -> bool {

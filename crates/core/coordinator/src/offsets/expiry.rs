@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::group_state_checks::OffsetExpiryRule;
+use super::linked::is_forgotten_by_source;
 use crate::groups::committed_offsets::OffsetExpiryCursor;
 use crate::records::OffsetCommit;
 use crate::runtime::timers::GroupTimer;
@@ -93,6 +94,10 @@ impl Shard {
         None
     }
 
+    pub(super) fn retention_ms(&self) -> i64 {
+        i64::try_from(self.settings.offsets_retention.as_millis()).unwrap_or(i64::MAX)
+    }
+
     fn expired(
         &self,
         step: &CoordinatorStep<'_>,
@@ -108,10 +113,9 @@ impl Shard {
             OffsetExpiryRule::SinceCommit => None,
             OffsetExpiryRule::SinceEmpty(since) => Some(since),
         };
-        let retention = i64::try_from(self.settings.offsets_retention.as_millis()).unwrap_or(i64::MAX);
+        let (retention, links) = (self.retention_ms(), step.image.links());
         let is_expired = |commit: &OffsetCommit| match commit.expire_timestamp {
-            // The group runs at the link's source, which may be away for longer than the retention.
-            _ if step.image.links().filling(commit.topic_id).is_some() => false,
+            _ if links.filling(commit.topic_id).is_some() => is_forgotten_by_source(commit, links, clock, retention),
             Some(at) => clock >= at,
             None => clock.saturating_sub(emptied.unwrap_or(commit.commit_timestamp)) >= retention,
         };

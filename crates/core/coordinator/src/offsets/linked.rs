@@ -18,8 +18,8 @@ use crate::{CoordinatorStep, Record, Shard};
 
 /// The stored leader epoch of an offset from a link. No client can commit it, and clients get -1 for it.
 const FROM_LINK: i32 = -2;
-/// The age in milliseconds at which an unchanged offset is stored again, so that it doesn't expire.
-const REFRESH_MS: i64 = 60 * 60 * 1000;
+/// The largest age in milliseconds at which an unchanged offset is stored again, so that it doesn't expire.
+const REFRESH_MS_MAX: i64 = 60 * 60 * 1000;
 
 /// The effect of a link's offsets on a group.
 #[derive(Debug, Default)]
@@ -77,7 +77,7 @@ impl Shard {
                 effect.keeps_own |= is_further;
                 // The retention of offsets counts from a failover, however long the source has been away.
                 let is_ending = links.filling(topic_id).is_some_and(|link| link.state.is_ending());
-                let is_fresh = !is_ending && now_ms - stored.commit_timestamp < REFRESH_MS;
+                let is_fresh = !is_ending && now_ms - stored.commit_timestamp < refresh_ms(self.retention_ms());
                 if linked.only_missing || is_further || is_same && is_fresh {
                     continue;
                 }
@@ -130,6 +130,20 @@ impl Shard {
         let is_unused = |group: &&Arc<str>| self.has_share_group(group) && self.last_share_assignment(group).is_none();
         self.groups.keys().filter(is_unused).map(with_partitions).collect()
     }
+}
+
+/// Returns whether `commit` in a mirror is from its link, whose checkpoints have lacked it for `retention_ms` at the
+/// time `clock`. So nothing expires while the source is away, or the mirror is stopped.
+pub(super) fn is_forgotten_by_source(commit: &OffsetCommit, links: &Links, clock: i64, retention_ms: i64) -> bool {
+    let Some((mirror, link)) = links.mirror(commit.topic_id).zip(links.filling(commit.topic_id)) else { return false };
+    let is_compared = mirror.stop.is_none() && link.checkpoint_ms >= mirror.running_since_ms;
+    let listed_until = commit.commit_timestamp.saturating_add(refresh_ms(retention_ms));
+    let unlisted_ms = clock.min(link.checkpoint_ms).saturating_sub(listed_until);
+    commit.leader_epoch == FROM_LINK && is_compared && unlisted_ms >= retention_ms
+}
+
+fn refresh_ms(retention_ms: i64) -> i64 {
+    REFRESH_MS_MAX.min(retention_ms / 32)
 }
 
 /// Returns whether only `group` itself may change its offsets in `topic`, by the rule of OffsetDelete (KIP-496).

@@ -152,7 +152,8 @@ impl Changes {
             },
             Record::RemoveLink(link) if let Some(link) = links.by_id(link.id) => (&link.name, "is deleted".to_owned()),
             Record::Mirror(mirror) if links.mirror(mirror.topic_id).is_some_and(|old| old.stop != mirror.stop) => {
-                let stopped = mirror.stop.as_ref().map(|stop| format!("stopped mirrors ({})", short(&stop.kind)));
+                let verb = if mirror.is_acknowledged() { "acknowledged" } else { "stopped" };
+                let stopped = mirror.stop.as_ref().map(|stop| format!("{verb} mirrors ({})", short(&stop.kind)));
                 return self.event(kind::LINK, stopped.as_deref().unwrap_or("resumed mirrors")).add(&mirror.name, None);
             }
             _ => return,

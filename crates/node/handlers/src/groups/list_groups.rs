@@ -1,8 +1,14 @@
 //! ListGroups (key 16), versions 0-5: the groups that this broker coordinates (KIP-40). v3 flexible, v4 filter by state
 //! (KIP-518), v5 by type (KIP-848).
 
+use std::sync::Arc;
+
 use access::{Operation, Resource};
 use api::call::{Call, HandlerResult};
+use api::node::Node;
+use coordinator_runtime::groups::OFFSETS_TOPIC;
+use coordinator_runtime::shards::HostedShard;
+use metadata::Topic;
 use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
@@ -26,7 +32,11 @@ const TYPES: [&str; 4] = ["classic", "consumer", "share", "streams"];
 pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let states = known_names(request.states_filter.iter().map(str::trim), &STATES);
     let types = known_names(request.types_filter.iter(), &TYPES);
-    let coordinators = call.node.coordinators.groups.shards();
+    let Some(coordinators) = present_shards(call.node) else {
+        let error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS;
+        call.respond(outbox, &ListGroupsResponse { error_code, ..Default::default() });
+        return HandlerResult::Done;
+    };
     let results = coordinators.iter().map(|coordinator| coordinator.read(|shard| shard.list_groups(&states, &types)));
     let authorization = call.authorization();
     let sees_all = authorization.may(Operation::Describe, Resource::CLUSTER);
@@ -51,6 +61,22 @@ pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outb
         };
         responder.respond(outbox, &response);
     })
+}
+
+/// Returns the shards that this node has by the newest metadata that it knows; `None` if it has yet to load one. A node
+/// whose disk is slow puts new metadata in force long after the others.
+fn present_shards(node: &Node) -> Option<Vec<Arc<HostedShard>>> {
+    let (mut shards, view, own) = (node.coordinators.groups.shards(), node.view(), Some(node.config.node_id));
+    let newest = node.cluster.control.newest_image();
+    let in_force = view.image().topic(OFFSETS_TOPIC);
+    let Some((in_force, newest)) = in_force.and_then(|topic| Some((topic, newest.as_ref()?.topic_by_id(topic.id)?)))
+    else {
+        return Some(shards);
+    };
+    let leader = |topic: &Topic, index| topic.partition(index)?.leader;
+    shards.retain(|shard| leader(newest, shard.partition().index()).is_none_or(|id| Some(id) == own));
+    let is_coming = newest.partitions().any(|(index, one)| one.leader == own && leader(in_force, index) != own);
+    (!is_coming).then_some(shards)
 }
 
 /// Returns the names in a filter of ListGroups that are in `all`, each once, so that a long filter doesn't slow down

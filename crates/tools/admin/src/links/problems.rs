@@ -58,7 +58,7 @@ pub fn lasting(status: &LinkStatus) -> Vec<LinkProblem> {
     if status.link.state == LinkState::Paused {
         problems.push(problem("it is paused", format!("run `ottla link resume {name}`")));
     }
-    let stops = status.mirrors.iter().filter_map(|one| Some((one.mirror.stop.as_ref()?, &one.mirror.name)));
+    let stops = status.following().filter_map(|one| Some((one.mirror.stop.as_ref()?, &one.mirror.name)));
     for (kind, stopped) in grouped(stops.map(|(stop, topic)| (&*stop.kind, (topic, &stop.reason)))) {
         let ((topic, reason), others) = (stopped[0], stopped.len() as u64 - 1);
         let more = if others > 0 { format!(", and so have {others} more") } else { String::new() };
@@ -90,9 +90,9 @@ fn remedy(kind: &str, link: &str, topic: &str) -> String {
     let resync = format!("`ottla link resync {link} {topic}` keeps its records under another name, and copies again");
     let accept = format!("`ottla link resume {link} {topic} --accept-gap` continues without what is missing");
     match kind {
-        stop_kind::DELETED => {
-            format!("`ottla topic fork` keeps its records, and `ottla topic delete {topic}` follows the source")
-        }
+        stop_kind::DELETED => format!(
+            "`ottla link acknowledge {link} {topic}` keeps it, read-only; `ottla topic delete {topic}` follows the source"
+        ),
         stop_kind::EXPIRED => format!("{resync}; {accept}"),
         stop_kind::COMPACTED => format!("{resync}, which must take less than delete.retention.ms; {accept}"),
         stop_kind::OLD_FORMAT => format!(

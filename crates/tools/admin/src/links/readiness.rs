@@ -27,7 +27,7 @@ pub fn behind_because(status: &LinkStatus, waited: Duration) -> Option<String> {
 
 /// Returns why a promotion that has `waited` for that long must wait further.
 pub fn unpromotable_because(status: &LinkStatus, waited: Duration, rules: PromotionRules) -> Option<String> {
-    let (report, mut partitions) = (&status.report, status.mirrors.iter().flat_map(|mirror| &mirror.partitions));
+    let (report, mut partitions) = (&status.report, status.following().flat_map(|mirror| &mirror.partitions));
     if !rules.ignores_members && !report.source_groups.is_empty() {
         return Some(format!("groups have members at the source: {}", listed(&report.source_groups)));
     }

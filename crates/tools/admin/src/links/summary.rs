@@ -83,6 +83,7 @@ impl LinkSummary {
         // The source may have topics that the link hasn't seen.
         let knows_topics = report.has_listed_topics && (report.problem.is_none() || !mirrors.is_empty());
         let has_mirrors = !mirrors.is_empty() && status.deleted_mirrors.is_empty();
+        let following = || mirrors.iter().zip(&status.mirrors).filter(|(_, of)| !of.mirror.is_acknowledged());
         let texts = |patterns: &[Arc<str>]| patterns.iter().map(ToString::to_string).collect();
         LinkSummary {
             link: link.name.to_string(),
@@ -96,17 +97,16 @@ impl LinkSummary {
             acls: link.settings.copies_acls,
             schemas: link.settings.copies_schemas,
             rate: Some(link.settings.rate).filter(|rate| *rate > 0),
-            lag_records: sum(mirrors.iter().map(|one| one.lag_records)).filter(|_| knows_topics),
-            lag_ms: max(mirrors.iter().map(|one| one.lag_ms)).filter(|_| knows_topics),
+            lag_records: sum(following().map(|(one, _)| one.lag_records)).filter(|_| knows_topics),
+            lag_ms: max(following().map(|(one, _)| one.lag_ms)).filter(|_| knows_topics),
             checkpoint_age_ms: problems::checkpoint_age_ms(status),
             // Only a checkpoint shows that the source had no further topics and partitions.
             complete_age_ms: max(status
-                .mirrors
-                .iter()
+                .following()
                 .map(|one| complete_age_ms(status, one))
                 .chain([problems::checkpoint_age_ms(status)]))
             .filter(|_| has_mirrors),
-            missing_records: sum(status.mirrors.iter().map(missing_records)).filter(|_| has_mirrors),
+            missing_records: sum(status.following().map(missing_records)).filter(|_| has_mirrors),
             uncopied_records: report.uncopied_records.try_into().ok(),
             mirrors,
             problems: problems::all(status),
@@ -190,6 +190,10 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             "these share groups may get records again that they have finished beyond their stored start offsets",
             &report.repeating_groups,
         ),
+        named(
+            "the source has deleted these topics, and they stay here until you delete them",
+            &mirror_names(status, |of| of.mirror.is_acknowledged()),
+        ),
         named("these mirrors were deleted here since the last checkpoint", &status.deleted_mirrors),
         named(
             "these topics had no leader when the link ended, and may have lost records",
@@ -210,7 +214,27 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             )
         }),
     ];
-    lacking_records(status).into_iter().chain(withheld(status)).chain(notes.into_iter().flatten()).collect()
+    let uncopied = uncopied_offsets(status).into_iter().filter(|_| report.uncopied_records > 0);
+    let first = lacking_records(status).into_iter().chain(withheld(status)).chain(uncopied);
+    first.chain(notes.into_iter().flatten()).collect()
+}
+
+/// Returns a sentence for each former mirror whose source has further records, or may have, with the offsets at which
+/// these begin. It has all partitions, because nothing shows them once the link is deleted.
+pub fn uncopied_offsets(LinkStatus { link, report, mirrors, .. }: &LinkStatus) -> Vec<String> {
+    let uncopied = BTreeSet::from_iter(&report.uncopied_topics);
+    let may_lack = |of: &&MirrorStatus| {
+        link.state.has_ended() && (report.uncopied_records < 0 || uncopied.contains(&of.mirror.name))
+    };
+    let sentence = |of: &MirrorStatus| {
+        let place = |(index, end): (usize, Option<u64>)| match end {
+            Some(end) => format!("offset {end} of partition {index}"),
+            None => format!("an unknown offset of partition {index}"),
+        };
+        let places = Vec::from_iter(end_offsets(of).enumerate().map(place)).join(", ");
+        format!("at the source, the records of `{}` that were not copied begin at {places}", of.mirror.name)
+    };
+    mirrors.iter().filter(may_lack).map(sentence).collect()
 }
 
 /// Returns sentences with the topics that the patterns match in vain, and with the ACLs that were narrowed. They have

@@ -89,6 +89,7 @@ impl Consumer {
                     partition: reader.partition,
                     offset: reader.fetch_offset(),
                     leader_epoch: epoch,
+                    max_bytes: self.config.max_partition_bytes,
                     is_doubted: reader.doubted_at == Some(reader.fetch_offset()),
                 });
             }
@@ -244,18 +245,18 @@ pub(super) fn fetch_request<'a>(config: &ConsumerConfig, plan: &'a FetchSessionR
         isolation_level: config.isolation.code(),
         session_id: *id,
         session_epoch: *epoch,
-        topics: named.chunk_by(|a, b| a.topic == b.topic).map(|wanted| fetch_topic(config, wanted)).collect(),
+        topics: named.chunk_by(|a, b| a.topic == b.topic).map(fetch_topic).collect(),
         forgotten_topics_data: forgotten.chunk_by(same_topic).map(forgotten_topic).collect(),
         ..FetchRequest::default()
     }
 }
 
-fn fetch_topic<'a>(config: &ConsumerConfig, wanted: &'a [PartitionFetchParams]) -> FetchTopic<'a> {
+fn fetch_topic(wanted: &[PartitionFetchParams]) -> FetchTopic<'_> {
     let partition = |wanted: &PartitionFetchParams| FetchPartition {
         partition: wanted.partition.0,
         current_leader_epoch: wanted.leader_epoch.0,
         fetch_offset: wanted.offset.0,
-        partition_max_bytes: config.max_partition_bytes,
+        partition_max_bytes: wanted.max_bytes,
         is_doubted: wanted.is_doubted,
         ..FetchPartition::default()
     };

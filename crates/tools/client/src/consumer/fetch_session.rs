@@ -20,6 +20,8 @@ pub(super) struct PartitionFetchParams {
     pub(super) partition: PartitionIndex,
     pub(super) offset: Offset,
     pub(super) leader_epoch: LeaderEpoch,
+    /// The size of the records that the response may have for this partition, in bytes.
+    pub(super) max_bytes: i32,
     /// `true` if the broker must verify the batches that it sends.
     pub(super) is_doubted: bool,
 }
@@ -50,8 +52,8 @@ pub(super) struct FetchSession {
     /// The number of the next request within the fetch session; 0 starts a new session.
     epoch: i32,
     /// The partitions that the broker remembers for the fetch session after the last request, each with the topic id,
-    /// offset, leader epoch and doubt that it knows.
-    kept: HashMap<PartitionKey, (TopicId, Offset, LeaderEpoch, bool)>,
+    /// offset, leader epoch, size and doubt that it knows.
+    kept: HashMap<PartitionKey, (TopicId, Offset, LeaderEpoch, i32, bool)>,
 }
 
 impl FetchSession {
@@ -60,7 +62,7 @@ impl FetchSession {
     pub(super) fn plan(&mut self, wanted: &[PartitionFetchParams]) -> FetchSessionRequest {
         let key = |wanted: &PartitionFetchParams| (Arc::clone(&wanted.topic), wanted.partition);
         let value =
-            |wanted: &PartitionFetchParams| (wanted.topic_id, wanted.offset, wanted.leader_epoch, wanted.is_doubted);
+            |one: &PartitionFetchParams| (one.topic_id, one.offset, one.leader_epoch, one.max_bytes, one.is_doubted);
         let is_other_topic =
             |wanted: &PartitionFetchParams| self.kept.get(&key(wanted)).is_some_and(|kept| kept.0 != wanted.topic_id);
         // A topic was created again under its name, and the broker's session has the old id.

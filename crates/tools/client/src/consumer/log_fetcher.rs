@@ -22,8 +22,6 @@ pub struct LogFetcher {
     connection: Connection,
     skips_lost_segments: bool,
     session: FetchSession,
-    /// The limit for one partition that the broker remembers for the session.
-    partition_bytes: i32,
 }
 
 /// The offset from which one partition is fetched.
@@ -39,6 +37,8 @@ pub struct LogFetch {
     pub offset: Offset,
     /// The leader epoch in which the partition must be.
     pub leader_epoch: LeaderEpoch,
+    /// The size of the records that the response may have for this partition, in bytes.
+    pub max_bytes: i32,
 }
 
 /// The result of [`LogFetcher::fetch`].
@@ -92,7 +92,7 @@ impl Client {
     /// The broker is unknown or can't be reached.
     pub async fn log_fetcher(&self, leader: BrokerId) -> Result<LogFetcher, RequestError> {
         let CopyConnection { connection, skips_lost_segments } = CopyConnection::open(self, leader).await?;
-        Ok(LogFetcher { connection, skips_lost_segments, session: FetchSession::default(), partition_bytes: 0 })
+        Ok(LogFetcher { connection, skips_lost_segments, session: FetchSession::default() })
     }
 }
 
@@ -118,15 +118,12 @@ impl LogFetcher {
         self.session.failed();
     }
 
-    /// Sends one Fetch request, with the sizes, the wait and the isolation of `config`.
+    /// Sends one Fetch request, with the total size, the wait and the isolation of `config`.
     ///
     /// # Errors
     /// The broker refused the whole request or did not respond. The fetcher is then of no further use.
     pub async fn fetch(&mut self, wanted: &[LogFetch], config: &ConsumerConfig) -> Result<FetchedLogs, RequestError> {
-        if std::mem::replace(&mut self.partition_bytes, config.max_partition_bytes) != config.max_partition_bytes {
-            self.end_session();
-        }
-        let params = |LogFetch { topic, topic_id, partition, offset, leader_epoch }| PartitionFetchParams {
+        let params = |LogFetch { topic, topic_id, partition, offset, leader_epoch, max_bytes }| PartitionFetchParams {
             token: 0,
             // The caller leaves a partition out after a failure, whose cause may be damage.
             is_doubted: !self.session.has_read(&topic, partition),
@@ -135,6 +132,7 @@ impl LogFetcher {
             partition,
             offset,
             leader_epoch,
+            max_bytes,
         };
         let params = Vec::from_iter(wanted.iter().cloned().map(params));
         let plan = self.session.plan(&params);

@@ -7,6 +7,8 @@ mod settings;
 mod status;
 mod switch;
 
+use admin::links::problems::listed;
+use admin::links::summary::uncopied_offsets;
 use client::links::{LinkAlteration, action};
 use serde_json::json;
 
@@ -29,7 +31,7 @@ pub enum LinkCommand {
     /// Create a link, which makes read-only mirrors of the source's topics
     #[command(mut_arg("topics", |topics| topics.required(true)), after_help = "\
 Examples:
-  # the brokers read old.properties or old.json in their ottla.link.profiles.dir
+  # the brokers read old.properties or old.json in /etc/ottla/links (ottla.link.profiles.dir)
   ottla link create old --topics 'orders.*'
   ottla link create standby --source old --topics '.*' --exclude 'orders.*' --rate 50000000")]
     Create(settings::LinkSettingsArgs),
@@ -50,6 +52,7 @@ Examples:
     #[command(after_help = "Examples:\n  ottla link pause old")]
     Pause(LinkNameArgs),
     Resume(LinkResumeArgs),
+    Acknowledge(LinkAcknowledgeArgs),
     Resync(resync::LinkResyncArgs),
     Promote(switch::LinkPromoteArgs),
     Failover(switch::LinkFailoverArgs),
@@ -71,13 +74,24 @@ pub struct LinkNameArgs {
 pub struct LinkResumeArgs {
     /// Name of the link
     name: String,
-    /// Stopped mirrors; by default all
+    /// Stopped mirrors; by default all that are not acknowledged
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
     /// Continue without the records and tombstones that the source has deleted before their copy. After expired
     /// records, the mirror deletes its older ones, and starts where the source does
     #[arg(long)]
     accept_gap: bool,
+}
+
+/// Keep the mirrors of topics that the source has deleted, read-only, and no longer report them as a problem
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:\n  ottla link acknowledge old scratch")]
+pub struct LinkAcknowledgeArgs {
+    /// Name of the link
+    name: String,
+    /// Mirrors that have stopped as `deleted`
+    #[arg(value_name = "TOPIC", required = true)]
+    topics: Vec<String>,
 }
 
 /// Runs one of the commands for links.
@@ -99,22 +113,36 @@ pub async fn run(command: LinkCommand, connect: &ConnectionArgs, output: OutputF
             done("paused", link, output)
         }
         LinkCommand::Resume(args) => resume(args, Link::new(admin, &args.name)?, output).await,
+        LinkCommand::Acknowledge(args) => {
+            let (link, topics) = (Link::new(admin, &args.name)?, requests::texts(&args.topics)?);
+            link.alter(action::ACKNOWLEDGE, LinkAlteration { topics, ..Default::default() }).await?;
+            link.soon(|_| true).await?;
+            let text = format!("acknowledged the deletion of {} at the source", listed(&args.topics));
+            Ok(output.line(&text, &json!({ "link": link.name, "acknowledged": args.topics }))?)
+        }
         LinkCommand::Resync(args) => resync::run(args, admin, output).await,
         LinkCommand::Promote(args) => switch::promote(args, admin, output).await,
         LinkCommand::Failover(args) => switch::fail_over(args, admin, output).await,
-        LinkCommand::Delete(args) => {
-            let link = Link::new(admin, &args.name)?;
-            link.alter(action::DELETE, LinkAlteration::default()).await?;
-            done("deleted", link, output)
-        }
+        LinkCommand::Delete(args) => delete(Link::new(admin, &args.name)?, output).await,
     }
+}
+
+/// Deletes the link, and prints the offsets of uncopied records, which only the link knows.
+async fn delete(link: Link<'_>, output: OutputFormat) -> Result<(), CommandError> {
+    let notes = uncopied_offsets(&link.status().await?);
+    link.alter(action::DELETE, LinkAlteration::default()).await?;
+    let mut text = format!("deleted link `{}`", link.name);
+    text.extend(notes.iter().map(|note| format!("\nnote: {note}")));
+    Ok(output.line(&text, &json!({ "link": link.name, "deleted": true, "notes": notes }))?)
 }
 
 /// Resumes the link, and fails if a mirror that was stopped stops again or can't reach the source.
 async fn resume(args: &LinkResumeArgs, link: Link<'_>, output: OutputFormat) -> Result<(), CommandError> {
     let topics = requests::texts(&args.topics)?;
     let mirrors = link.status().await?.mirrors.into_iter().map(|one| one.mirror);
-    let stopped = mirrors.filter(|one| one.stop.is_some() && (topics.is_empty() || topics.contains(&one.name)));
+    let stopped = mirrors.filter(|one| {
+        one.stop.is_some() && (topics.is_empty() && !one.is_acknowledged() || topics.contains(&one.name))
+    });
     let stopped: std::collections::HashSet<_> = stopped.map(|one| one.topic_id).collect();
     let action = if args.accept_gap { action::ACCEPT_GAP } else { action::RESUME };
     link.alter(action, LinkAlteration { topics, ..Default::default() }).await?;

@@ -10,6 +10,7 @@ fn wanted(partition: i32, offset: i64) -> PartitionFetchParams {
         partition: PartitionIndex(partition),
         offset: Offset(offset),
         leader_epoch: LeaderEpoch(0),
+        max_bytes: 1 << 20,
         is_doubted: false,
     }
 }

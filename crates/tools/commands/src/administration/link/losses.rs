@@ -45,9 +45,9 @@ pub fn losses(status: &LinkStatus) -> String {
 /// Returns the mirrors that aren't known to have been complete, and the time since the others were. Returns `None` if
 /// either group is empty, or if records may be lost in this cluster.
 fn untimed_mirrors(status: &LinkStatus, of: &LinkSummary) -> Option<(Vec<Arc<str>>, u64)> {
-    let untimed = status.mirrors.iter().filter(|one| complete_age_ms(status, one).is_none());
+    let untimed = status.following().filter(|one| complete_age_ms(status, one).is_none());
     let names = Vec::from_iter(untimed.map(|one| Arc::clone(&one.mirror.name)));
-    let age_ms = status.mirrors.iter().filter_map(|one| complete_age_ms(status, one)).max()?.max(of.checkpoint_age_ms?);
+    let age_ms = status.following().filter_map(|one| complete_age_ms(status, one)).max()?.max(of.checkpoint_age_ms?);
     let is_in_doubt = status.mirrors.iter().any(|one| is_unchecked(one) || is_damaged(one));
     (!names.is_empty() && !is_in_doubt).then_some((names, age_ms))
 }
@@ -59,7 +59,7 @@ fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
     let line = |label: &str, names: &[Arc<str>], rest: &str| {
         (!names.is_empty()).then(|| format!("{label}: {}{rest}", on_one_line(&listed(names))))
     };
-    let mut left_out = topics(|of| of.mirror.stop.is_some() && !is_lost(of));
+    let mut left_out = topics(|of| of.mirror.stop.is_some() && !of.mirror.is_acknowledged() && !is_lost(of));
     left_out.extend(report.skipped.iter().map(|note| Arc::clone(&note.topic)));
     let lines = [
         line("records lost in this cluster", &topics(is_lost), SKIPS),
