@@ -24,6 +24,7 @@ mod racks;
 mod reassignment;
 mod safe_stop;
 pub mod sick_nodes;
+pub mod slow_syncs;
 mod transactions;
 
 use std::path::Path;

@@ -7,6 +7,7 @@ use super::LONGER_THAN_SESSION;
 use super::load::Load;
 use super::machines::{BrokerSoftware, Machines};
 use super::network::NetworkFault;
+use super::slow_syncs::slow_down_syncs;
 
 /// A fault that strikes one node, and ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,6 +27,8 @@ pub enum Fault {
     NetworkFault(NetworkFault),
     /// All packets from and to the node are late.
     Slow,
+    /// Each sync of the node takes seconds, for longer than a session.
+    SlowSyncs,
     /// The disk with this number is full.
     DiskFull(usize),
     /// The disk with this number fails, until it is repaired. Disk 0 has the cluster metadata.
@@ -35,7 +38,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 15] = [
+    pub const ALL: [Fault; 16] = [
         Fault::Killed,
         Fault::KilledBriefly,
         Fault::Stopped,
@@ -46,6 +49,7 @@ impl Fault {
         Fault::NetworkFault(NetworkFault::Deaf),
         Fault::NetworkFault(NetworkFault::Lossy),
         Fault::Slow,
+        Fault::SlowSyncs,
         Fault::DiskFull(0),
         Fault::DiskFull(1),
         Fault::DiskFailed(0),
@@ -88,6 +92,11 @@ impl Fault {
                 let link = machines.network.slow_down(id);
                 load.await_progress();
                 drop(link);
+            }
+            Fault::SlowSyncs => {
+                let tracer = slow_down_syncs(machines.nodes.node(id));
+                testkit::pass_time(LONGER_THAN_SESSION, "the length of the fault");
+                drop(tracer.finish());
             }
             Fault::DiskFull(disk) => {
                 // The producers of the partitions there wait until there is space.

@@ -41,6 +41,9 @@ use replication::ReplicationConfig;
 use topic::TopicConfig;
 use transaction_coordinator::TransactionCoordinatorConfig;
 
+/// The default of `ottla.link.profiles.dir`. Only somebody who can write there lets a broker connect to a cluster.
+pub(crate) const LINK_PROFILES_DIR: &str = "/etc/ottla/links";
+
 /// The settings of a node, as read at startup from the configuration file, the environment and the command line.
 #[derive(Debug, Clone)]
 pub struct Config {
@@ -201,7 +204,7 @@ impl Default for Config {
             audit: AuditLogConfig::default(),
             console: ConsoleConfig::default(),
             registry: RegistryConfig::default(),
-            link_profiles_dir: None,
+            link_profiles_dir: Some(LINK_PROFILES_DIR.into()),
             quotas: QuotaWindows::default(),
             authorization: AuthorizerMode::default(),
             login_file: None,

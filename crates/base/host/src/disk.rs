@@ -11,7 +11,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
+use crate::clock::coarse_monotonic_ms;
 use crate::descriptor_wait;
+use crate::disk_waits::{DiskWaits, RunningWait};
 use crate::filesystem_types::{DirEntry, FileTimes, OpenMode};
 use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
@@ -19,7 +21,17 @@ use crate::{os_filesystem, page_cache};
 
 /// The filesystem of the operating system or a simulated one. Clones use the same one.
 #[derive(Clone, Debug)]
-pub struct Disk(DiskBackend, FilePermissions);
+pub struct Disk(DiskBackend, FilePermissions, Watch);
+
+/// The waits to which the calls of a disk and of its files add, if the disk is [watched](Disk::watched).
+#[derive(Clone, Debug, Default)]
+struct Watch(Option<Arc<DiskWaits>>);
+
+impl Watch {
+    fn begin(&self) -> Option<RunningWait<'_>> {
+        self.0.as_deref().map(DiskWaits::begin_call)
+    }
+}
 
 #[derive(Clone, Debug)]
 enum DiskBackend {
@@ -43,17 +55,35 @@ enum DirLockBackend {
 impl Disk {
     /// Returns the filesystem of the operating system.
     pub fn real() -> Disk {
-        Disk(DiskBackend::Real, FilePermissions::ByUmask)
+        Disk(DiskBackend::Real, FilePermissions::ByUmask, Watch::default())
     }
 
     /// Returns the simulated filesystem `disk`.
     pub fn sim(disk: SimDisk) -> Disk {
-        Disk(DiskBackend::Sim(disk), FilePermissions::ByUmask)
+        Disk(DiskBackend::Sim(disk), FilePermissions::ByUmask, Watch::default())
     }
 
     /// Returns the same filesystem, on which only the owner can open the files and directories that it creates.
     pub fn private(&self) -> Disk {
-        Disk(self.0.clone(), FilePermissions::Owner)
+        Disk(self.0.clone(), FilePermissions::Owner, self.2.clone())
+    }
+
+    /// Returns the same filesystem with a new count of waits for [`Disk::present_wait`]. Its clones and files share it.
+    pub fn watched(&self) -> Disk {
+        Disk(self.0.clone(), self.1, Watch(Some(Arc::new(DiskWaits::new()))))
+    }
+
+    /// Runs `operation`, all of which counts as a wait for this disk from `began_ms` on the coarse clock.
+    #[inline]
+    pub fn waiting<R>(&self, began_ms: u64, operation: impl FnOnce() -> R) -> R {
+        let _running = self.2.0.as_ref().map(|waits| waits.begin(began_ms));
+        operation()
+    }
+
+    /// Returns the longest time by which a running call that reads, writes or syncs is overdue; see
+    /// [`crate::with_clients_waiting`]. Does no I/O, and returns zero unless the disk is [watched](Disk::watched).
+    pub fn present_wait(&self) -> Duration {
+        Duration::from_millis(self.2.0.as_ref().map_or(0, |waits| waits.overdue_ms(coarse_monotonic_ms())))
     }
 
     /// Takes all permissions for `path` from everybody but its owner; for a directory, also those for the files in it.
@@ -74,19 +104,24 @@ impl Disk {
             DiskBackend::Real => os_filesystem::open(path, how, self.1).map(FileBackend::Real),
             DiskBackend::Sim(disk) => disk.open(path, how).map(FileBackend::Sim),
         });
-        opened.map(File::new)
+        opened.map(|kind| self.file(kind))
     }
 
     /// Creates a file without a name on the filesystem of `dir`, or in memory if `dir` is `None`. The file is gone when
     /// it is closed, so no crash leaves it behind. Some filesystems, such as NFS, refuse this.
     pub fn unnamed_file(&self, dir: Option<&Path>) -> io::Result<File> {
         let dir = dir.filter(|_| matches!(self.0, DiskBackend::Real));
-        self.with_descriptor(|| os_filesystem::unnamed_file(dir)).map(FileBackend::Real).map(File::new)
+        self.with_descriptor(|| os_filesystem::unnamed_file(dir)).map(|file| self.file(FileBackend::Real(file)))
+    }
+
+    fn file(&self, kind: FileBackend) -> File {
+        File { kind, misses: None, watch: self.2.clone() }
     }
 
     fn with_descriptor<T>(&self, call: impl Fn() -> io::Result<T>) -> io::Result<T> {
         // A simulated shortage lasts for a number of calls, not for a time.
         let pause = if matches!(self.0, DiskBackend::Real) { descriptor_wait::PAUSE } else { Duration::ZERO };
+        let _running = self.2.begin();
         descriptor_wait::with_descriptor(pause, call)
     }
 
@@ -96,14 +131,15 @@ impl Disk {
     /// `InvalidInput` if the filesystem has no such reads.
     pub(crate) fn open_direct(&self, path: &Path) -> io::Result<File> {
         match &self.0 {
-            DiskBackend::Real => os_filesystem::open_direct(path).map(|file| File::new(FileBackend::Real(file))),
-            DiskBackend::Sim(disk) => disk.open(path, OpenMode::Read).map(|file| File::new(FileBackend::Sim(file))),
+            DiskBackend::Real => os_filesystem::open_direct(path).map(|file| self.file(FileBackend::Real(file))),
+            DiskBackend::Sim(disk) => disk.open(path, OpenMode::Read).map(|file| self.file(FileBackend::Sim(file))),
         }
     }
 
     /// Creates a directory and its missing parents. Each new entry is durable only after [`Disk::sync_dir`] of its
     /// parent.
     pub fn create_dir_all(&self, path: &Path) -> io::Result<()> {
+        let _running = self.2.begin();
         match &self.0 {
             DiskBackend::Real => os_filesystem::create_dir_all(path, self.1),
             DiskBackend::Sim(disk) => disk.create_dir_all(path),
@@ -131,6 +167,7 @@ impl Disk {
 
     /// Renames the file or directory `from` to `to`. A file that has the new name is replaced atomically.
     pub fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
+        let _running = self.2.begin();
         match &self.0 {
             DiskBackend::Real => os_filesystem::rename(from, to),
             DiskBackend::Sim(disk) => disk.rename(from, to),
@@ -143,6 +180,7 @@ impl Disk {
     /// # Errors
     /// `AlreadyExists`, `CrossesDevices` for names in two filesystems, and others if a filesystem has no hard links.
     pub fn hard_link(&self, existing: &Path, new: &Path) -> io::Result<()> {
+        let _running = self.2.begin();
         match &self.0 {
             DiskBackend::Real => os_filesystem::hard_link(existing, new),
             DiskBackend::Sim(disk) => disk.hard_link(existing, new),
@@ -167,6 +205,7 @@ impl Disk {
 
     /// Removes the name of a file. Open handles can still read the file. Only for the crate `deletion`, and for tests.
     pub fn remove_file(&self, path: &Path) -> io::Result<()> {
+        let _running = self.2.begin();
         match &self.0 {
             DiskBackend::Real => os_filesystem::remove_file(path),
             DiskBackend::Sim(disk) => disk.remove_file(path),
@@ -175,6 +214,7 @@ impl Disk {
 
     /// Removes an empty directory. Only for the crate `deletion`, and for tests.
     pub fn remove_dir(&self, path: &Path) -> io::Result<()> {
+        let _running = self.2.begin();
         match &self.0 {
             DiskBackend::Real => os_filesystem::remove_dir(path),
             DiskBackend::Sim(disk) => disk.remove_dir(path),
@@ -200,10 +240,11 @@ impl Disk {
     /// Opens the filesystem that holds the directory `path`, so that [`Filesystem::sync`] can make all later writes to
     /// it durable.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
-        Ok(Filesystem(match &self.0 {
+        let opened = match &self.0 {
             DiskBackend::Real => FilesystemBackend::Real(os_filesystem::open_dir(path)?),
             DiskBackend::Sim(disk) => FilesystemBackend::Sim(disk.clone(), path.to_owned()),
-        }))
+        };
+        Ok(Filesystem(opened, self.2.clone()))
     }
 
     /// Returns whether [`Filesystem::sync`] reports every write-back error, as Linux does since 5.8.
@@ -334,7 +375,7 @@ impl Disk {
 
 /// An open filesystem, which can be synced as a whole.
 #[derive(Debug)]
-pub struct Filesystem(FilesystemBackend);
+pub struct Filesystem(FilesystemBackend, Watch);
 
 #[derive(Debug)]
 enum FilesystemBackend {
@@ -350,6 +391,7 @@ impl Filesystem {
     /// error. So the filesystem must be opened before the first write. After an error the affected content is in doubt
     /// forever, as for [`File::sync_data`].
     pub fn sync(&self) -> io::Result<()> {
+        let _running = self.1.begin();
         match &self.0 {
             FilesystemBackend::Real(dir) => os_filesystem::sync_filesystem(dir),
             FilesystemBackend::Sim(disk, path) => disk.sync_filesystem(path),
@@ -362,6 +404,7 @@ impl Filesystem {
 pub struct File {
     kind: FileBackend,
     misses: Option<PageCacheMissCounter>,
+    watch: Watch,
 }
 
 /// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
@@ -383,10 +426,6 @@ enum FileBackend {
 }
 
 impl File {
-    fn new(kind: FileBackend) -> File {
-        File { kind, misses: None }
-    }
-
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.
     #[must_use]
     pub fn counting_misses(self, misses: &PageCacheMissCounter) -> File {
@@ -427,6 +466,7 @@ impl File {
     }
 
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
+        let _running = self.watch.begin();
         match &self.kind {
             FileBackend::Real(file) => file.write_vectored_at(slices, position),
             FileBackend::Sim(file) => file.write_vectored_at(slices, position),
@@ -436,6 +476,7 @@ impl File {
     /// Reads at most `buffer.len()` bytes at `position`, and returns their number. Returns 0 at or after the end of the
     /// file.
     pub fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        let _running = self.watch.begin();
         loop {
             let read = match &self.kind {
                 FileBackend::Real(file) => file.read_at(buffer, position),
@@ -495,6 +536,7 @@ impl File {
     /// # Errors
     /// The disk has refused a write. The next sync reports that too.
     pub fn start_write_back(&self, positions: Range<u32>) -> io::Result<()> {
+        let _running = self.watch.begin();
         let FileBackend::Real(file) = &self.kind else { return Ok(()) };
         assert!(!positions.is_empty(), "a length of 0 would mean everything up to the end of the file");
         match page_cache::start_write_back(file.as_fd(), positions.start, positions.end - positions.start) {
@@ -542,6 +584,7 @@ impl File {
 
     /// Truncates the file to `len` bytes, or extends it with zeros.
     pub fn set_len(&self, len: u64) -> io::Result<()> {
+        let _running = self.watch.begin();
         match &self.kind {
             FileBackend::Real(file) => file.set_len(len),
             FileBackend::Sim(file) => file.set_len(len),
@@ -553,6 +596,7 @@ impl File {
     /// After an error the content is in doubt forever: the kernel may have dropped it and still report success for the
     /// next sync.
     pub fn sync_data(&self) -> io::Result<()> {
+        let _running = self.watch.begin();
         match &self.kind {
             FileBackend::Real(file) => file.sync_data(),
             FileBackend::Sim(file) => file.sync(),
@@ -562,6 +606,7 @@ impl File {
     /// Makes content and all metadata of the file durable (`fsync`). See [`File::sync_data`] for the state after an
     /// error.
     pub fn sync_all(&self) -> io::Result<()> {
+        let _running = self.watch.begin();
         match &self.kind {
             FileBackend::Real(file) => file.sync_all(),
             FileBackend::Sim(file) => file.sync(),
@@ -574,6 +619,7 @@ impl File {
     /// # Errors
     /// `StorageFull` if the disk has no such space.
     pub fn allocate_ahead(&self, offset: u64, len: u64) -> io::Result<bool> {
+        let _running = self.watch.begin();
         match &self.kind {
             FileBackend::Real(file) => file.allocate_ahead(offset, len),
             FileBackend::Sim(file) => file.allocate_ahead(offset, len),

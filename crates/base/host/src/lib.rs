@@ -21,6 +21,7 @@ mod clock;
 mod descriptor_wait;
 mod direct_io;
 mod disk;
+mod disk_waits;
 mod file_slice;
 mod filesystem_types;
 mod memory_budget;
@@ -44,6 +45,7 @@ pub use descriptor_wait::{
 };
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
+pub use disk_waits::with_clients_waiting;
 pub use file_slice::FileSlice;
 pub use filesystem_types::{DirEntry, FileTimes, OpenMode};
 pub use memory_budget::memory_budget;

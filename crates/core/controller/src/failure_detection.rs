@@ -3,5 +3,6 @@
 pub(crate) mod broker_sessions;
 pub(crate) mod controller_failover;
 pub(crate) mod detector;
+mod election_backoff;
 pub(crate) mod probe;
 pub(crate) mod stalls;

@@ -19,7 +19,10 @@ use record::{BrokerId, Offset, Uuid};
 
 pub use registration_error::RegistrationError;
 
-use crate::error_codes::{BROKER_ID_NOT_REGISTERED, DUPLICATE_BROKER_REGISTRATION, NONE, STALE_BROKER_EPOCH};
+use crate::error_codes::{
+    BROKER_ID_NOT_REGISTERED, DUPLICATE_BROKER_REGISTRATION, NONE, NOT_CONTROLLER, REQUEST_TIMED_OUT,
+    STALE_BROKER_EPOCH,
+};
 
 /// The epoch of a broker that isn't registered.
 const NO_EPOCH: i64 = -1;
@@ -37,6 +40,9 @@ pub struct BrokerLifecycleTimeouts {
     pub session_timeout: Duration,
     /// The longest duration of the first registration (`initial.broker.registration.timeout.ms`).
     pub registration_timeout: Duration,
+    /// `true` if that time begins again whenever no active controller responds. A node that gave up could not help to
+    /// elect one.
+    pub awaits_controller: bool,
     /// The longest time that the broker waits for the permission to stop.
     pub stop_timeout: Duration,
 }
@@ -47,6 +53,7 @@ impl Default for BrokerLifecycleTimeouts {
             heartbeat_interval: Duration::from_secs(2),
             session_timeout: Duration::from_secs(9),
             registration_timeout: Duration::from_secs(60),
+            awaits_controller: true,
             stop_timeout: Duration::from_secs(300),
         }
     }
@@ -115,6 +122,13 @@ pub enum BrokerLifecycleResponse {
     },
     /// No response: no controller could be reached, or none responded in time.
     Nothing,
+}
+
+impl BrokerLifecycleResponse {
+    /// Returns whether no active controller has decided on a registration.
+    fn lacks_controller(self) -> bool {
+        matches!(self, Self::Nothing | Self::Registration { error_code: NOT_CONTROLLER | REQUEST_TIMED_OUT, .. })
+    }
 }
 
 /// The reason why the lifecycle of the broker is over.
@@ -326,6 +340,12 @@ impl BrokerLifecycleStateMachine {
             }
             // The response to a request of an earlier stage.
             _ => {}
+        }
+        if let BrokerLifecycleState::Registering { since, .. } = &mut self.stage
+            && self.timing.awaits_controller
+            && answer.lacks_controller()
+        {
+            *since = now;
         }
     }
 

@@ -2,6 +2,7 @@
 
 pub(crate) const NONE: i16 = 0;
 pub(crate) const NOT_LEADER_OR_FOLLOWER: i16 = 6;
+pub(crate) const REQUEST_TIMED_OUT: i16 = 7;
 pub(crate) const UNSUPPORTED_VERSION: i16 = 35;
 pub(crate) const NOT_CONTROLLER: i16 = 41;
 pub(crate) const FENCED_LEADER_EPOCH: i16 = 74;

@@ -81,9 +81,8 @@ pub use staged_logs::StagedLog;
 
 /// The free space with which a truncation or a swap of segments may begin. It holds the checkpoint of 10,000 logs.
 const CHANGE_BYTES: u64 = 512 << 10;
-/// The time after which a [`LogDir::background_write`] counts as a wait. Its sync takes seconds on a disk that is only
-/// busy.
-const BACKGROUND_WRITE_TIMEOUT_MS: u64 = 10_000;
+/// The [`LogDir::present_wait`] from which the disk is no longer just slow.
+const HUNG_AFTER: Duration = Duration::from_secs(5);
 
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
 #[derive(Debug)]
@@ -133,8 +132,6 @@ pub struct LogDir {
     /// The list of new logs as this process has first read it.
     earlier_new_logs: OnceLock<HashSet<(Uuid, String)>>,
     stalls: StallDetector,
-    /// The running writes for which no client waits.
-    background_writes: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogSummaries,
     /// The descriptions of the logs that this process closed, which are stored for the next start.
@@ -150,6 +147,7 @@ pub struct LogDirFailed;
 impl LogDir {
     /// Returns the log directory at `path`, which must exist.
     pub fn new(disk: Disk, path: PathBuf) -> LogDir {
+        let disk = disk.watched();
         // If the filesystem can't be opened now, the first sync tries again.
         let filesystem = disk.open_filesystem(&path).map_or_else(|_| OnceLock::new(), OnceLock::from);
         LogDir {
@@ -180,7 +178,6 @@ impl LogDir {
             new_log_appends: Mutex::default(),
             earlier_new_logs: OnceLock::new(),
             stalls: StallDetector::new(u64::MAX),
-            background_writes: StallDetector::new(u64::MAX),
             closed: ClosedLogSummaries::default(),
             closing: Mutex::default(),
         }
@@ -239,22 +236,16 @@ impl LogDir {
     /// as slow.
     #[inline]
     pub fn timed<R>(&self, operation: impl FnOnce() -> R) -> R {
-        let running = self.stalls.begin(coarse_monotonic_ms());
-        let result = operation();
-        self.stalls.end(running, coarse_monotonic_ms());
+        let began_ms = coarse_monotonic_ms();
+        let (result, now_ms) = (self.disk.waiting(began_ms, operation), coarse_monotonic_ms());
+        self.stalls.note(now_ms.saturating_sub(began_ms), now_ms);
         result
     }
 
     /// Returns whether a call of [`LogDir::timed`] has taken long in the last 5 seconds, or takes long now. The next
     /// operation on a log will probably wait, too. Does no I/O.
     pub fn is_slow(&self) -> bool {
-        self.stalls.is_slow(coarse_monotonic_ms())
-    }
-
-    /// Runs `write`, for which no client waits. It shows a disk that hangs although none of its logs gets records.
-    pub fn background_write<R>(&self, write: impl FnOnce() -> R) -> R {
-        let _running = self.background_writes.begin(coarse_monotonic_ms());
-        write()
+        self.stalls.is_slow(coarse_monotonic_ms(), || self.present_wait().as_millis() as u64)
     }
 
     /// Has the background pool run `write`, without waiting. Drops `write` if thousands wait already, so later work
@@ -270,16 +261,13 @@ impl LogDir {
 
     /// Returns whether the [`LogDir::present_wait`] has lasted for 5 seconds. Does no I/O.
     pub fn hangs(&self) -> bool {
-        let now_ms = coarse_monotonic_ms();
-        self.stalls.hangs(now_ms) || self.background_writes.hangs(now_ms.saturating_sub(BACKGROUND_WRITE_TIMEOUT_MS))
+        self.present_wait() >= HUNG_AFTER
     }
 
-    /// Returns the time for which the oldest running call of [`LogDir::timed`] has run, or a
-    /// [`LogDir::background_write`] beyond 10 seconds. Does no I/O.
+    /// Returns the time for which the oldest running call of [`LogDir::timed`] has run, or by which any call to the
+    /// disk is [overdue](Disk::present_wait). Does no I/O.
     pub fn present_wait(&self) -> Duration {
-        let now_ms = coarse_monotonic_ms();
-        let of_chores = self.background_writes.longest_running_ms(now_ms).saturating_sub(BACKGROUND_WRITE_TIMEOUT_MS);
-        Duration::from_millis(self.stalls.longest_running_ms(now_ms).max(of_chores))
+        self.disk.present_wait()
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no space

@@ -42,6 +42,7 @@ use controller_runtime::membership::joining_node_ids::UnregisteredJoinedNodes;
 use controller_runtime::membership::peer_admission::PeerAdmission;
 use controller_runtime::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use controller_runtime::producer_ids::ProducerIdAllocator;
+use controller_runtime::stalled_disks::StalledDisk;
 use controller_runtime::stalled_disks::StalledDisks;
 use coordinator_runtime::group_lag::LagMeter;
 use host::{Clock, Disk, Rng};
@@ -413,12 +414,17 @@ fn wait_until_in_service(
 async fn warn_while_unheard(node: &Node) -> Infallible {
     loop {
         tokio::time::sleep(UNHEARD_WARNING_EVERY).await;
-        if node.cluster.quorum.state().status.leader.is_none() && node.cluster.control.has_controller() {
+        if node.cluster.quorum.state().status.leader.is_some() || !node.cluster.control.has_controller() {
+            continue;
+        }
+        if let Some(StalledDisk { broker, path, .. }) = node.cluster.stalled_disks.at(node.clock.monotonic()).pop() {
+            tracing::warn!("no active controller is elected yet; the disk of node {broker} with {path} is slow");
+        } else {
             let advertised = node.cluster.peers.roster_exchange().map(|exchange| exchange.roster().own.endpoints);
             let advertised: Vec<_> = advertised.iter().flatten().map(|at| format!("{}:{}", at.host, at.port)).collect();
             tracing::warn!(
-                "this node has no contact with an active controller; check that most controllers run, and that they \
-                 can reach {}, its address in advertised.listeners",
+                "this node has no contact with an active controller; check that most controllers run, that their \
+                 disks work, and that they can reach {}, its address in advertised.listeners",
                 advertised.join(" or ")
             );
         }

@@ -14,7 +14,6 @@ mod requester;
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, SyncSender, TrySendError};
 use std::time::Duration;
 
@@ -22,6 +21,7 @@ use controller::{
     BalancerCommand, BalancerStatus, BalancerSummary, ControllerResponse, Heartbeat, HeartbeatReply, ProbeResult,
     ProbeTarget, Request, SizeReport, StallReport,
 };
+use host::Disk;
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
 use metadata::{Image, MetadataOp, Reply};
 use record::BrokerId;
@@ -64,8 +64,8 @@ pub struct MetadataControlHandle {
     probe_targets: watch::Receiver<Vec<ProbeTarget>>,
     balancer: watch::Receiver<Option<BalancerSummary>>,
     hosting: MetadataApplierInbox,
-    /// The time on the coarse clock at which the controller began its present work; `u64::MAX` while it has none.
-    working_since_ms: Arc<AtomicU64>,
+    /// The disk with the controller's files.
+    disk: Disk,
     /// The time within which a client's request gets an answer.
     timeout: Duration,
 }
@@ -76,7 +76,6 @@ impl MetadataControlHandle {
     pub fn without_controller(hosting: MetadataApplierInbox) -> MetadataControlHandle {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
         let (_, balancer) = watch::channel(None);
-        let working_since_ms = Arc::new(AtomicU64::new(u64::MAX));
         let (to_controller, timeout) = (None, DEFAULT_TIMEOUT);
         MetadataControlHandle {
             to_controller,
@@ -84,7 +83,7 @@ impl MetadataControlHandle {
             probe_targets,
             balancer,
             hosting,
-            working_since_ms,
+            disk: Disk::real(),
             timeout,
         }
     }
@@ -95,9 +94,9 @@ impl MetadataControlHandle {
         MetadataControlHandle { timeout, ..self.clone() }
     }
 
-    /// Returns the time that this node's controller has spent on its present piece of work, which may wait for a disk.
+    /// Returns the time by which a call of this node's controller to its disk is [overdue](Disk::present_wait).
     pub fn present_wait(&self) -> Duration {
-        Duration::from_millis(host::coarse_monotonic_ms().saturating_sub(self.working_since_ms.load(Ordering::Relaxed)))
+        self.disk.present_wait()
     }
 
     /// Returns the newest metadata that this node knows to be committed. They may not be in force on it yet.

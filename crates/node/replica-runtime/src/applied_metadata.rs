@@ -42,7 +42,7 @@ impl AppliedMetadataNote {
         if (self.stored == Some(image.end()) && !is_probe_due) || dir.failed() {
             return;
         }
-        match dir.background_write(|| store(dir, image.cluster_id(), AppliedPosition::of(image))) {
+        match store(dir, image.cluster_id(), AppliedPosition::of(image)) {
             Ok(()) => (self.stored, self.stored_at) = (Some(image.end()), now),
             Err(error) => {
                 tracing::debug!(%error, "the position in the metadata was not stored; the broker tries again")

@@ -334,6 +334,7 @@ fn setting_a_key_to_its_default_changes_nothing() {
         config.authorization = AuthorizerMode::default();
         // An operator who sets these times wants nothing to happen earlier.
         config.cluster.times.suspects_silent |= key.info().name == "broker.session.timeout.ms";
+        config.cluster.times.awaits_controller |= key.info().name == "initial.broker.registration.timeout.ms";
         config.replication.returns_leaders |= key.info().name == "leader.imbalance.check.interval.seconds";
         config.replication.drops_stuck_followers |= key.info().name == "replica.lag.time.max.ms";
         let mut untouched = Config::default();

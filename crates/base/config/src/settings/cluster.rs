@@ -75,6 +75,9 @@ pub struct ClusterTimeouts {
     pub suspects_silent: bool,
     /// The longest time for a broker's registration after its start (`initial.broker.registration.timeout.ms`).
     pub registration_timeout: Duration,
+    /// `true` unless `initial.broker.registration.timeout.ms` is set: only time in which a controller refuses the
+    /// registration then counts.
+    pub awaits_controller: bool,
     /// The longest time that a broker waits for the response of another node (`request.timeout.ms`).
     pub request_timeout: Duration,
     /// The longest time that a request for metadata waits for its response (`controller.quorum.request.timeout.ms`).
@@ -109,6 +112,7 @@ impl Default for ClusterTimeouts {
             session_timeout: Duration::from_secs(9),
             suspects_silent: true,
             registration_timeout: Duration::from_secs(60),
+            awaits_controller: true,
             request_timeout: Duration::from_secs(30),
             metadata_request_timeout: Duration::from_secs(2),
             metadata_retry_backoff: Duration::from_millis(20),

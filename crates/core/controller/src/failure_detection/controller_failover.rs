@@ -7,9 +7,10 @@ use quorum::Quorum;
 use record::{BrokerId, LeaderEpoch};
 
 use super::detector::FailureDetector;
+use super::election_backoff::ElectionBackoff;
 
-/// The largest number of ticks by which an election timeout grows while the awaited processes run: 4 s. A controller
-/// that is stuck for longer, for example on its disk, is replaced.
+/// The largest number of ticks by which an election timeout grows while the awaited processes run: 4 s, and more after
+/// failed elections. A controller that is stuck for longer, for example on its disk, is replaced.
 const TIMEOUT_TICKS: u32 = 40;
 /// The time before the first candidacy, in which the other voters notice the leader's death, too.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -26,6 +27,7 @@ pub(crate) struct ControllerFailover {
     /// The number of ticks by which the present election timeout has grown.
     prolonged: u32,
     election: Option<FastControllerElection>,
+    backoff: ElectionBackoff,
 }
 
 /// The search for the successor of a dead leader.
@@ -47,9 +49,17 @@ impl ControllerFailover {
     /// Advances the clock of the quorum by a tick. Its election timeout doesn't pass while the awaited processes run:
     /// that of the leader, or on the leader those of a majority.
     pub(crate) fn tick(&mut self, quorum: &mut Quorum, detector: &FailureDetector) {
-        if !quorum.nears_timeout() {
+        self.backoff.tick(quorum.epoch(), quorum.is_leader() || quorum.followed_leader().is_some());
+        let factor = self.backoff.factor();
+        if quorum.leader().is_none() {
+            // Only one of `factor` ticks counts.
+            self.prolonged = (self.prolonged + 1) % factor;
+            if self.prolonged > 0 {
+                quorum.prolong_timeout();
+            }
+        } else if !quorum.nears_timeout() {
             self.prolonged = 0;
-        } else if self.prolonged < TIMEOUT_TICKS && awaited_run(quorum, detector) {
+        } else if self.prolonged < TIMEOUT_TICKS * factor && awaited_run(quorum, detector) {
             self.prolonged += 1;
             quorum.prolong_timeout();
         }

@@ -166,6 +166,17 @@ fn a_refused_registration_ends_the_process_with_a_reason() {
 }
 
 #[test]
+fn a_node_waits_for_a_controller_for_any_time() {
+    let refused = |error_code| BrokerLifecycleResponse::Registration { error_code, epoch: -1 };
+    let mut lifecycle = lifecycle();
+    let answers = [refused(DUPLICATE_BROKER_REGISTRATION), BrokerLifecycleResponse::Nothing, refused(NOT_CONTROLLER)];
+    for (now, answer) in (0..).map(|turn| ms(turn * 25_000)).zip(answers.repeat(10)) {
+        assert!(matches!(lifecycle.next(now), BrokerLifecycleAction::Register(_)), "at {now:?}");
+        lifecycle.received(answer, now);
+    }
+}
+
+#[test]
 fn a_registration_is_tried_for_a_minute() {
     for (answer, refusal) in [
         (BrokerLifecycleResponse::Nothing, RegistrationError::NoController),
@@ -178,7 +189,8 @@ fn a_registration_is_tried_for_a_minute() {
             RegistrationError::Error(NOT_CONTROLLER),
         ),
     ] {
-        let (mut lifecycle, mut now) = (lifecycle(), ms(0));
+        let timing = BrokerLifecycleTimeouts { awaits_controller: !answer.lacks_controller(), ..Default::default() };
+        let (mut lifecycle, mut now) = (BrokerLifecycleStateMachine::new(NODE, INCARNATION, -1, timing, ms(0)), ms(0));
         let end = loop {
             match lifecycle.next(now) {
                 BrokerLifecycleAction::Register(_) => lifecycle.received(answer, now),

@@ -127,6 +127,11 @@ impl Quorum {
         }
     }
 
+    /// Returns the disk with the files of this member.
+    pub fn disk(&self) -> &Disk {
+        &self.disk
+    }
+
     /// Returns the node ids of the voters that the operator has named in the settings of this node.
     pub fn named_voters(&self) -> &[BrokerId] {
         &self.named_voters

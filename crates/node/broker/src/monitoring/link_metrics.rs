@@ -31,9 +31,10 @@ pub fn write(text: &mut PrometheusText, links: &[LinkFigures], image: &Image, no
     gauge("ottla_link_unknown_partitions", help, false, &|of| {
         Some(of.partitions.iter().filter(|one| !one.is_current).count() as f64)
     });
-    let help = "Number of mirrors that have stopped after an accident at the source.";
+    let help = "Number of mirrors that have stopped after an accident at the source, and are not acknowledged.";
     gauge("ottla_link_stopped_mirrors", help, false, &|of| {
-        Some(image.links().mirrors_of(of.link.id).filter(|mirror| mirror.stop.is_some()).count() as f64)
+        let stops = image.links().mirrors_of(of.link.id).filter_map(|mirror| mirror.stop.as_ref());
+        Some(stops.filter(|stop| !stop.is_acknowledged).count() as f64)
     });
     let help = "Number of topics that a link should copy and that have no mirror. Only its coordinator has it.";
     gauge("ottla_link_skipped_topics", help, false, &|of| {

@@ -70,7 +70,7 @@ pub fn open(
         let source = MetadataSource::Elsewhere(Box::new(Observer::new(cluster, controllers.collect())));
         return Ok(JoinedCluster { cluster, directory: directories.metadata_id(), source });
     }
-    let endpoints = endpoints_for_nodes(config, addresses);
+    let (disk, endpoints) = (&disk.watched(), endpoints_for_nodes(config, addresses));
     let (quorum, cluster) = open_quorum((disk, config, rng), placement, directories, voter_endpoints(&endpoints))?;
     let options = controller_options(config);
     let (own, now) = (quorum.member(), CurrentTime { monotonic: clock.monotonic(), unix_ms: clock.now_ms() });

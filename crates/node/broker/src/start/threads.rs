@@ -279,6 +279,7 @@ pub fn timing(config: &Config) -> BrokerLifecycleTimeouts {
         heartbeat_interval: times.heartbeat_interval,
         session_timeout: times.session_timeout,
         registration_timeout: times.registration_timeout,
+        awaits_controller: times.awaits_controller,
         ..BrokerLifecycleTimeouts::default()
     }
 }

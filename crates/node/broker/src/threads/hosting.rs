@@ -68,7 +68,7 @@ impl LogHostingThread {
         let thread = thread::Builder::new().name("hosting".to_owned()).spawn(move || {
             let _guard =
                 ThreadExitFlagGuard { metrics: Arc::clone(&applier.metrics), flag: |metrics| &metrics.control_ended };
-            applier.run(&received, &report);
+            host::with_clients_waiting(|| applier.run(&received, &report));
         })?;
         Ok(LogHostingThread { inbox, opened, thread })
     }

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
@@ -102,7 +102,6 @@ struct ControllerLoop {
     hosting: MetadataApplierInbox,
     /// The channel for the reply to each request, and its user.
     waiting: HashMap<ControllerRequestId, (ControllerReply, Option<String>)>,
-    working_since_ms: Arc<AtomicU64>,
     next_ticket: u64,
     probe_targets: watch::Sender<Vec<ProbeTarget>>,
     balancer: watch::Sender<Option<BalancerSummary>>,
@@ -126,27 +125,17 @@ impl ControllerThread {
             probe_targets: probe_targets.subscribe(),
             balancer: balancer.subscribe(),
             hosting: hosting.clone(),
-            working_since_ms: Arc::new(AtomicU64::new(u64::MAX)),
+            disk: driver.controller.quorum().disk().clone(),
             timeout: DEFAULT_TIMEOUT,
         };
-        let working_since_ms = Arc::clone(&control.working_since_ms);
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
             let _guard =
                 ThreadExitFlagGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
             let (waiting, next_ticket, has_more, has_failed) = (HashMap::new(), 0, false, false);
-            let controller = ControllerLoop {
-                driver,
-                hosting,
-                waiting,
-                working_since_ms,
-                next_ticket,
-                probe_targets,
-                balancer,
-                has_more,
-                has_failed,
-            };
+            let controller =
+                ControllerLoop { driver, hosting, waiting, next_ticket, probe_targets, balancer, has_more, has_failed };
             // A write to the metadata log that fails ends the controller.
-            host::awaiting_descriptors(|| controller.run(&received));
+            host::awaiting_descriptors(|| host::with_clients_waiting(|| controller.run(&received)));
         })?;
         Ok((control, ControllerThread { orders, thread }))
     }
@@ -382,10 +371,7 @@ impl ControllerLoop {
             return;
         }
         let now = self.driver.now();
-        self.working_since_ms.store(host::coarse_monotonic_ms(), Ordering::Relaxed);
-        let worked = self.driver.controller.work_briefly(now, decisions_max);
-        self.working_since_ms.store(u64::MAX, Ordering::Relaxed);
-        match worked {
+        match self.driver.controller.work_briefly(now, decisions_max) {
             Ok(effects) => self.carry_out(effects),
             Err(error) => {
                 let reason = text(&error);

@@ -291,7 +291,7 @@ impl MetadataFetcherTask {
     }
 
     /// Takes over the active controller, if one responded over `connection`. Otherwise warns the operator after some
-    /// time. A node that starts gives up after the time for its registration.
+    /// time. A node that starts gives up if its settings limit the time for its registration.
     fn note_active(&mut self, connection: Option<&Connection>) -> Result<(), ClusterError> {
         let active = self.follower.observer.controller();
         let active = active.map(|(node, controller)| ActiveController { node, addresses: vec![address(controller)] });
@@ -309,7 +309,7 @@ impl MetadataFetcherTask {
         if *self.peers.0.active.borrow() != active {
             self.peers.set_active(active);
         }
-        match &self.unregistered {
+        match self.unregistered.as_ref().filter(|lifecycle| !lifecycle.timing.awaits_controller) {
             Some(lifecycle) if now >= silence.since + lifecycle.timing.registration_timeout => {
                 Err(ClusterError::NoController(silence.reason.clone()))
             }

@@ -116,7 +116,8 @@ impl LogOpener {
             .filter(|(dir, _)| !self.dirs.all()[*dir].failed())
             .partition(|(_, work)| work.existing.is_empty() && work.returned.is_empty() && work.new.is_empty());
         idle.into_iter().for_each(|(dir, work)| drop(self.open_in_dir(dir, work, &progress)));
-        let opened = in_parallel(busy, |(dir, work)| self.open_in_dir(dir, work, &progress));
+        let opened =
+            in_parallel(busy, |(dir, work)| host::with_clients_waiting(|| self.open_in_dir(dir, work, &progress)));
         for (index, result) in opened.into_iter().flatten() {
             results[index] = Some(result);
         }

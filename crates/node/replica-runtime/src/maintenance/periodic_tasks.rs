@@ -228,7 +228,7 @@ impl PeriodicTasks {
         let expired: Vec<_> = expired.collect();
         // One checkpoint for all logs, before any record goes, so that no crash brings expired records back.
         if expired.iter().any(|(_, partition, start)| *start > partition.log_start_offset())
-            && let Err(error) = self.dir.background_write(|| self.dir.checkpoints().write_checkpoints())
+            && let Err(error) = self.dir.checkpoints().write_checkpoints()
         {
             // Retention continues, because it must free space when the disk is full.
             tracing::warn!(
@@ -251,7 +251,7 @@ impl PeriodicTasks {
     /// Begins to remove the kept logs of deleted topics whose time is over or whose room is needed, and the staged logs
     /// whose topics were never created.
     fn give_up_unused_logs(&self, now: Timestamp) {
-        let kept = self.dir.background_write(|| self.dir.deleted_topics().give_up_kept(now)).unwrap_or_else(|error| {
+        let kept = self.dir.deleted_topics().give_up_kept(now).unwrap_or_else(|error| {
             tracing::warn!(%error, "the kept logs of deleted topics could not be checked; the broker tries again");
             Vec::new()
         });
@@ -277,7 +277,7 @@ impl PeriodicTasks {
         }
         // Before the logs are open, a start changes nothing in the directory.
         if self.logs_open.is_open() {
-            self.dir.background_write(|| store_clock_note(&self.dir, &self.clock));
+            store_clock_note(&self.dir, &self.clock);
         }
         self.each(|partition| {
             partition.note_high_watermark();
@@ -286,7 +286,7 @@ impl PeriodicTasks {
             // The flush runs in the background. Its recovery point gets into the next checkpoint.
             partition.flush_rolled();
         });
-        if let Err(error) = self.dir.background_write(|| self.dir.checkpoints().write_checkpoints()) {
+        if let Err(error) = self.dir.checkpoints().write_checkpoints() {
             tracing::error!(
                 %error,
                 "the checkpoints of the log directory could not be written; the broker tries again"

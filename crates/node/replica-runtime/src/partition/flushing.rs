@@ -33,11 +33,15 @@ impl Drop for FlushHold {
 impl Partition {
     /// The functions with which a [`FlushQueue`] flushes a partition.
     pub const FLUSH_STEPS: FlushSteps<Partition> = FlushSteps {
-        flush_alone: Partition::flush,
+        flush_alone: |partition| match partition.settings.load().log.flush_messages == 1 {
+            true => host::with_clients_waiting(|| partition.flush()),
+            false => partition.flush(),
+        },
         begin_journaled: |partition| partition.log.with(|log| log.begin_journaled_flush()).ok()?,
         run_journaled: |partition, flush| {
             let end = partition.reader.end().offset;
-            partition.report_flush(end, flush.run().map(|()| partition.end_flush(flush)));
+            partition
+                .report_flush(end, host::with_clients_waiting(|| flush.run()).map(|()| partition.end_flush(flush)));
         },
     };
 

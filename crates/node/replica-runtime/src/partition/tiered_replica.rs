@@ -62,6 +62,8 @@ pub struct TierWork {
     pub fenced: Option<(LeaderEpoch, Duration)>,
     /// The time since which sealed segments have been waiting for their upload without a break.
     pub behind_since: Option<Duration>,
+    /// The end of the uploaded records, and the time since which rounds have left it there although uploads were due.
+    pub stuck: Option<(Offset, Duration)>,
     /// The offset below which the objects are removed.
     pub swept_below: Offset,
     /// The offset below which the objects are to be removed, and the time for that.

@@ -6,10 +6,10 @@ use config_types::keys::{AUTO_MIN_IN_SYNC, ROLLBACK_NOTICED_MS, balance};
 use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, password, text};
 use crate::definition::value_parsers::{boolean, millis, number, put};
 use crate::error::InvalidConfigValue;
-use crate::settings::Config;
 use crate::settings::console::{ClusterLabel, ConsoleAddress, ConsoleConfig, ConsoleIngress};
 use crate::settings::registry::RegistryConfig;
 use crate::settings::replication::REASSIGNMENT_RATE;
+use crate::settings::{Config, LINK_PROFILES_DIR};
 
 /// The name of the configuration key for the time in which each old segment is checked once.
 pub const SCRUB_INTERVAL: &str = "ottla.scrub.interval.ms";
@@ -222,13 +222,14 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              off.",
         ),
     text("ottla.link.profiles.dir")
+        .default(LINK_PROFILES_DIR)
         .internal()
         .obeyed(|c: &mut Config, v| {
             put(&mut c.link_profiles_dir, Ok(Some(v.trim()).filter(|dir| !dir.is_empty()).map(Into::into)))
         })
         .doc(
             "The directory with one file for each cluster that links may copy: NAME.properties with the properties of \
-             a Kafka client, or NAME.json from ottla profile add. Without it, the broker connects to no other cluster.",
+             a Kafka client, or NAME.json from ottla profile add. With the empty value, the broker takes part in no link.",
         ),
     long(REASSIGNMENT_RATE)
         .default("33554432")

@@ -23,8 +23,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The time without a heartbeat after which a broker is fenced. Unless set, a silent one is replaced after 2 s."),
     int("initial.broker.registration.timeout.ms")
         .default("60000")
-        .obeyed(|c: &mut Config, v| put(&mut c.cluster.times.registration_timeout, period(v)))
-        .doc("The longest time for a broker's first registration with the controller."),
+        .obeyed(|c: &mut Config, v| {
+            c.cluster.times.awaits_controller = false;
+            put(&mut c.cluster.times.registration_timeout, period(v))
+        })
+        .doc("The longest time for a broker's first registration. Unless set, time without a controller doesn't count."),
     long("controller.performance.always.log.threshold.ms")
         .default("2000")
         .at_least(0)

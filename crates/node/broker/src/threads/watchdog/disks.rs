@@ -1,7 +1,6 @@
 //! Watches whether writes to the disks of this node end, and tells the controllers while they don't.
 
 use std::path::Path;
-use std::time::Duration;
 
 use api::node::Node;
 use controller::{StallLevel, StallReport};
@@ -11,10 +10,6 @@ use metadata::events::{Event, kind};
 use tokio::time::sleep;
 
 use super::stall_history::{SAMPLE_INTERVAL, StallHistory, WINDOW_SECONDS};
-
-/// The time that the controller may take for a piece of work before it counts as waiting. Unlike a log, it syncs each
-/// write, which takes long on a disk that is only busy.
-const METADATA_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Samples the log directories and the metadata log, for ever.
 pub async fn watch(node: &Node) {
@@ -28,7 +23,7 @@ pub async fn watch(node: &Node) {
         }
         // A wait for descriptors that no log directory shows keeps new metadata from taking effect.
         let is_unseen = host::is_descriptor_awaited() && dirs.iter().all(|dir| dir.present_wait().is_zero());
-        let is_waiting = is_unseen || node.cluster.control.present_wait() >= METADATA_TIMEOUT;
+        let is_waiting = is_unseen || node.cluster.control.present_wait() >= SAMPLE_INTERVAL;
         sample(node, &mut of_metadata, ("the metadata log in", &node.config.metadata_dir), is_waiting);
         let of_disks = of_dirs.iter().zip(dirs.iter().map(|dir| dir.path()));
         let of_disks = of_disks.chain([(&of_metadata, node.config.metadata_dir.as_path())]);
