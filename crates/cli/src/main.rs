@@ -2,7 +2,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `server/` | `serve`, `run`, `console`, and the commands for a node's machine, such as `doctor` and `cert` |
+//! | `server/` | `serve`, `run`, `fault`, `console`, and the commands for a node's machine, such as `doctor` and `cert` |
 //! | `completions_and_man_pages/` | `completions` and `man-pages` |
 //! | `logging` | log lines on stderr |
 
@@ -20,7 +20,7 @@ use commands::connection::options::ConnectionArgs;
 use commands::output::OutputFormat;
 
 use completions_and_man_pages::{completions, man_pages};
-use server::{cert, doctor, health, log_dump, recover_quorum, serve, standalone_console};
+use server::{cert, doctor, fault, health, log_dump, recover_quorum, serve, standalone_console};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -86,6 +86,7 @@ struct GlobalArgs {
 enum Command {
     Serve(serve::ServeArgs),
     Run(server::run::RunArgs),
+    Fault(fault::FaultArgs),
     #[command(flatten)]
     Client(commands::ClientCommand),
     Console(standalone_console::ConsoleArgs),
@@ -114,7 +115,12 @@ fn main() -> ExitCode {
 }
 
 fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
-    let default_level = if matches!(&command, Command::Serve(args) if !args.is_temporary()) { "info" } else { "warn" };
+    let default_level = match &command {
+        Command::Serve(args) if !args.is_temporary() => "info",
+        // The nodes would warn of each fault.
+        Command::Run(args) if args.chaos.is_some() => "error",
+        _ => "warn",
+    };
     let runs_node = matches!(&command, Command::Serve(_) | Command::Run(_));
     let levels = logging::start(global.log_level.as_deref().unwrap_or(default_level), global.log_format, runs_node)?;
     if matches!(&command, Command::Client(_)) {
@@ -126,6 +132,7 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
         match command {
             Command::Serve(args) => serve::run(args, &global.connect, levels, output).await,
             Command::Run(args) => server::run::run(args, levels).await,
+            Command::Fault(args) => fault::run(args, output),
             Command::Client(command) => command.run(&global.connect, output, recover_quorum::run).await,
             Command::Console(args) => standalone_console::run(args, &global.connect, output).await,
             Command::Cert(command) => cert::run(command, &global.connect, output),

@@ -2,6 +2,7 @@
 
 pub mod cert;
 pub mod doctor;
+pub mod fault;
 pub mod health;
 pub mod log_dump;
 mod node_console;

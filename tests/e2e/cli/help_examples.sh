@@ -75,6 +75,16 @@ start_standby() {
   start_other --set "ottla.link.profiles.dir=$PWD" --set offsets.topic.num.partitions=1
 }
 
+delete_mirrored() { # TOPIC
+  local source
+  source=$(cut -d = -f 2 old.properties)
+  ottla --bootstrap "$source" topic create "$1"
+  ottla link alter old --topics "$1"
+  ottla link wait old
+  ottla --bootstrap "$source" topic delete "$1"
+  until ottla link status old | grep stopped; do sleep 0.1; done
+}
+
 start_two_more_nodes() {
   start ottla serve --data second --listen "$FREE_2" --join "$OTTLA_BOOTSTRAP"
   start ottla serve --data third --listen "$FREE_4" --join "$OTTLA_BOOTSTRAP"
@@ -84,15 +94,34 @@ start_two_more_nodes() {
   done
 }
 
+# Starts a temporary cluster with faults, and with the topic and the group of the examples.
+start_with_faults() {
+  local lines ready
+  exec {lines}< <(OTTLA_LOG=error exec ottla serve --temporary --faults --nodes 3)
+  read -r -u "$lines" ready
+  OTTLA_BOOTSTRAP=$(jq -r .bootstrap <<< "$ready")
+  OTTLA_FAULTS=$(jq -r .faults <<< "$ready")
+  export OTTLA_FAULTS
+  ottla topic create orders --partitions 2
+  # Refused if node 1 leads already.
+  ottla fault move-leader orders --partition 1 --node 1 || true
+  echo one | ottla produce orders
+  if [[ $1 == *rebalance* ]]; then start ottla consume orders --group billing --follow; fi
+  if [[ $1 == *start-node* ]]; then ottla fault stop-node 2; fi
+}
+
 # Brings about the state that the example $1 needs.
 prepare() {
   case $1 in
+    'ottla fault'*) start_with_faults "$1" ;;
+    *production.yaml*) echo 'topics: [{name: invoices, replication_factor: 3}]' > production.yaml ;;
     *'ottla acl'*) start_other_with_acls ;;
     *'ottla link create'*) start_standby ;;
     *'ottla link'*)
       start_standby
       if [[ $1 == *resync* ]]; then ottla topic create orders; fi
       ottla link create old --topics orders --checkpoint-interval 200ms
+      if [[ $1 == *acknowledge* ]]; then delete_mirrored scratch; fi
       if [[ $1 == *delete* ]]; then ottla link failover old; fi ;;
     *'ottla apply'*'--check'*) ottla export > cluster.yaml ;;
     *'ottla apply'*) echo 'topics: [{name: invoices, partitions: 6}]' > cluster.yaml ;;

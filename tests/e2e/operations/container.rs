@@ -15,6 +15,9 @@ use crate::replication::network::{Network, address};
 
 const CONTAINERFILE: &str = include_str!("../../../packaging/Containerfile");
 
+/// The program by which the image's entry point replaces itself. `tests/testcontainers` runs the script itself.
+const BINARY: &str = "/usr/bin/ottla";
+
 /// The script that mounts the system's libraries, the binary and a volume below the root directory, and runs a command
 /// there. The mounts end with the process.
 const ENTER: &str = r#"set -e; root=$1; binary=$2; volume=$3; user=$4; hostname "$5"; shift 5
@@ -44,7 +47,7 @@ impl Container {
         let container = Container { variables: Vec::new(), volume: "/var/lib/ottla", id, network, root, process: None };
         let hosts: String = (1..=3).map(|id| format!("{} kafka-{id}\n", address(id))).collect();
         container.append("/etc/hosts", format!("127.0.0.1 localhost\n{hosts}").as_bytes());
-        container.append("/usr/bin/ottla", b"");
+        container.append(BINARY, b"");
         let (_, dirs) = CONTAINERFILE.split_once("install -d").unwrap();
         let owner = instruction("USER").split(':').next().unwrap().parse().ok();
         for dir in dirs.lines().next().unwrap().split(' ').filter(|word| word.starts_with('/')).chain(["/tmp"]) {
@@ -69,7 +72,7 @@ impl Container {
 
     /// Starts the image's command with further `options`, and returns at once.
     pub fn start(&mut self, options: &[&str]) {
-        let words = [json_words(instruction("ENTRYPOINT")), json_words(instruction("CMD"))].concat();
+        let words = [vec![BINARY.to_owned()], json_words(instruction("CMD"))].concat();
         let log = File::options().create(true).append(true).open(self.path("log")).unwrap();
         let mut command = self.command(&words);
         let mut child = command.args(options).stdout(Stdio::piped()).stderr(log).spawn().unwrap();
@@ -92,7 +95,7 @@ impl Container {
 
     /// Returns the command that runs `ottla` with the words of `line` in the container.
     pub fn ottla(&self, line: &str) -> Command {
-        let mut command = self.command(&json_words(instruction("ENTRYPOINT")));
+        let mut command = self.command(&[BINARY.to_owned()]);
         command.args(line.split_whitespace());
         command
     }

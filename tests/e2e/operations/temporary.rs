@@ -1,6 +1,9 @@
 //! Tests that `ottla serve --temporary` and `ottla run` give tests a seeded cluster, and leave neither files nor
 //! processes.
 
+mod chaos;
+mod faults;
+mod production;
 mod recipes;
 
 use std::fs;
@@ -44,6 +47,15 @@ impl Workplace {
         let mut command = Command::new(ottla_binary());
         self.prepare(&mut command).args(words.split(' '));
         command
+    }
+
+    /// Runs `script` below `ottla run OPTIONS`, and returns its output. Each of its commands must succeed.
+    fn script(&self, options: &str, script: &str) -> String {
+        let ended = run(self.ottla(&format!("run {options} -- bash -euo pipefail -c")).arg(script), b"");
+        let [out, said] = [ended.stdout, ended.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        assert!(ended.status.success(), "run {options}: {}\n{out}\n{said}", ended.status);
+        assert_eq!(self.clusters(), 0);
+        out
     }
 
     /// Returns the number of directories of temporary clusters.

@@ -18,6 +18,7 @@
 //! | `outbox` | the responses that wait to be sent |
 //! | `memory` | the memory budget, and the buffers that are charged to it |
 //! | [`outgoing`] | connections that this process opens, for the client library and between nodes |
+//! | [`relay`] | the sockets of the proxies in a temporary cluster |
 //! | [`http`] | the server for metrics and health checks, and for the console |
 //!
 //! # Memory
@@ -51,6 +52,7 @@ mod loop_stats;
 mod memory;
 mod outbox;
 pub mod outgoing;
+pub mod relay;
 mod sd_notify;
 mod server;
 mod service;

@@ -13,6 +13,11 @@ struct ErrorDefinition {
 }
 
 impl ErrorCode {
+    /// Returns all codes that Kafka defines.
+    pub fn all() -> impl Iterator<Item = ErrorCode> {
+        (FIRST as i16..).map(ErrorCode).take(DEFINITIONS.len())
+    }
+
     /// Returns the number that stands for the error in messages.
     pub const fn code(self) -> i16 {
         self.0

@@ -75,6 +75,8 @@ pub struct BoundConsole {
 /// A console that serves browsers until it is dropped, which must happen before its node stops.
 pub struct RunningConsole {
     _console: Console,
+    /// The address on which the console listens.
+    pub address: SocketAddr,
     /// The address of the console for a browser.
     pub url: String,
 }
@@ -114,10 +116,11 @@ impl BoundConsole {
     /// Starts to serve browsers, and logs the console's address. Returns `None` if the system refuses a thread.
     pub fn start(self) -> Option<RunningConsole> {
         let BoundConsole { listener, options, url } = self;
+        let address = listener.address();
         let console =
             Console::start(listener, options).inspect_err(|error| tracing::warn!("no console: {error}")).ok()?;
         tracing::info!("the console is at {url}");
-        Some(RunningConsole { _console: console, url })
+        Some(RunningConsole { _console: console, address, url })
     }
 }
 

@@ -1,10 +1,13 @@
 //! `ottla run`: runs a command beside a temporary cluster.
 
+mod chaos_report;
 mod child_processes;
 mod launcher;
 
+use std::convert::Infallible;
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
+use std::process::Command;
 
 use admin::invalid_input::InvalidInput;
 use broker::{LogLevels, ServeOptions};
@@ -14,11 +17,13 @@ use commands::input::key_value::SettingParser;
 use config::ConsoleConfig;
 use rustix::process::{Pid, Signal, kill_process};
 
+use crate::server::fault;
 use crate::server::node_console::NodeConsoleArgs;
 use crate::server::serve::address;
 use crate::server::temporary::cluster::TemporaryCluster;
-use crate::server::temporary::plan::TemporaryArgs;
+use crate::server::temporary::plan::{ClusterPlan, TemporaryArgs};
 use crate::server::temporary::signals::EndingSignals;
+use chaos_report::ChaosReport;
 use child_processes::{ChildProcesses, is_in_foreground};
 use launcher::{Launcher, LauncherArgs};
 
@@ -28,6 +33,8 @@ Examples:
   ottla run --seed seed.json --nodes 3 -- go test ./...
   ottla run --variable SPRING_KAFKA_BOOTSTRAP_SERVERS -- mvn test
   ottla run --registry-variable SCHEMA_REGISTRY_URL -- pytest
+  ottla run --login --apply production.yaml -- pytest
+  ottla run --chaos 7 --nodes 3 -- mvn test
   ottla run --set num.partitions=3 -- sh -c 'echo hello | ottla produce greetings && ottla consume greetings'
 
 The command finds the addresses of the brokers in the variable OTTLA_BOOTSTRAP. When it ends, so do the cluster and all
@@ -39,6 +46,12 @@ processes that the command has left. The exit code is that of the command, or 12
 pub struct RunArgs {
     #[command(flatten)]
     cluster: TemporaryArgs,
+    /// Make faults at random while the command runs, as a healthy Kafka cluster may; the same number repeats them
+    #[arg(long, value_name = "SEED")]
+    pub chaos: Option<u64>,
+    /// Clients have to log in, and ACLs are checked; the variables OTTLA_USER and OTTLA_PASSWORD have a super user
+    #[arg(long)]
+    login: bool,
     /// Put the addresses of the brokers into this variable too; can be repeated
     #[arg(long, value_name = "NAME", value_parser = variable_name)]
     variable: Vec<String>,
@@ -61,34 +74,41 @@ pub struct RunArgs {
 }
 
 /// Runs the command, and ends the process with its exit code. Returns only if the command has not run.
-pub async fn run(args: RunArgs, log_levels: LogLevels) -> Result<(), CommandError> {
+pub async fn run(mut args: RunArgs, log_levels: LogLevels) -> Result<(), CommandError> {
     args.launcher.become_command(&args.command)?;
     let launcher = Launcher::before_nodes_start();
     let mut overrides = args.console.added_to(args.set);
     if !args.registry_variable.is_empty() && !overrides.iter().any(|(key, _)| key == ConsoleConfig::ADDRESS) {
         overrides.push((ConsoleConfig::ADDRESS.to_owned(), "0".to_owned()));
     }
-    let options = ServeOptions { overrides, listen: args.listen, log_levels, ..ServeOptions::default() };
+    let options = ServeOptions {
+        overrides,
+        listen: args.listen,
+        authenticate: args.login,
+        log_levels,
+        ..ServeOptions::default()
+    };
+    args.cluster.faults |= args.chaos.is_some();
     let plan = args.cluster.plan(options)?;
     let mut signals = EndingSignals::listen()?;
-    let cluster = TemporaryCluster::start(&plan, &mut signals).await?;
+    let mut cluster = TemporaryCluster::start(&plan, &mut signals).await?;
     let mut command = launcher.command(&args.command);
-    // These two would make commands of `ottla` log in as they do at another cluster.
-    command.env_remove("OTTLA_PROFILE").env_remove("OTTLA_USER");
-    command.envs(
-        args.variable.iter().map(String::as_str).chain(["OTTLA_BOOTSTRAP"]).map(|name| (name, cluster.bootstrap())),
-    );
-    // The schemas of a test must not reach another registry.
-    let registry_variables = || args.registry_variable.iter().map(String::as_str).chain([registry::URL_VARIABLE]);
-    for name in registry_variables().chain(registry::LOGIN_VARIABLES) {
-        command.env_remove(name);
-    }
-    if let Some(url) = cluster.console_url() {
-        command.envs(registry_variables().chain(["OTTLA_CONSOLE_URL"]).map(|name| (name, url)));
-        // Standard output belongs to the command. A closed stderr must not keep the command from running.
-        let _ = writeln!(io::stderr(), "the console is at {url}");
-    }
-    let code = run_to_end(command, &mut signals).await;
+    name_cluster(&mut command, &cluster, &plan, &args.variable);
+    name_registry(&mut command, &cluster, &plan, &args.registry_variable);
+    let report = args.chaos.map(ChaosReport::new);
+    let chaos = report.as_ref().zip(cluster.injector()).map(|(report, injector)| report.begin(injector));
+    let chaos = async {
+        match chaos {
+            Some(chaos) => chaos.await,
+            None => std::future::pending().await,
+        }
+    };
+    let code = tokio::select! {
+        code = run_to_end(command, &mut signals) => code,
+        never = chaos => match never {},
+        never = serve_forever(&mut cluster) => match never {},
+    };
+    report.inspect(ChaosReport::end);
     if let Err(error) = cluster.stop().await {
         // The exit code stays that of the command.
         tracing::error!("{error}");
@@ -97,8 +117,42 @@ pub async fn run(args: RunArgs, log_levels: LogLevels) -> Result<(), CommandErro
     std::process::exit(code?)
 }
 
+/// Gives `command` the addresses of `cluster`, also in `variables`, with its login and its route for faults.
+fn name_cluster(command: &mut Command, cluster: &TemporaryCluster, plan: &ClusterPlan, variables: &[String]) {
+    // These would make commands of `ottla` log in as they do at another cluster, or ask that for faults.
+    command.env_remove("OTTLA_PROFILE").env_remove("OTTLA_USER").env_remove(fault::URL_VARIABLE);
+    command
+        .envs(variables.iter().map(String::as_str).chain(["OTTLA_BOOTSTRAP"]).map(|name| (name, cluster.bootstrap())));
+    command.envs(cluster.faults_url().map(|url| (fault::URL_VARIABLE, url)));
+    if let Some(login) = &plan.options.login {
+        command.env("OTTLA_USER", &login.user).env("OTTLA_PASSWORD", login.password.reveal());
+    }
+}
+
+/// Gives `command` the URL of the console and its schema registry, also in `variables`.
+fn name_registry(command: &mut Command, cluster: &TemporaryCluster, plan: &ClusterPlan, variables: &[String]) {
+    // The schemas of a test must not reach another registry.
+    let registry_variables = || variables.iter().map(String::as_str).chain([registry::URL_VARIABLE]);
+    for name in registry_variables().chain(registry::LOGIN_VARIABLES) {
+        command.env_remove(name);
+    }
+    let Some(url) = cluster.console_url() else { return };
+    command.envs(registry_variables().chain(["OTTLA_CONSOLE_URL"]).map(|name| (name, url)));
+    if let Some(login) = &plan.options.login {
+        command.envs(registry::LOGIN_VARIABLES.into_iter().zip([login.user.as_str(), login.password.reveal()]));
+    }
+    // Standard output belongs to the command. A closed stderr must not keep the command from running.
+    let _ = writeln!(io::stderr(), "the console is at {url}");
+}
+
+/// Serves while the command runs, which learns of a broken cluster by itself.
+async fn serve_forever(cluster: &mut TemporaryCluster) -> Infallible {
+    tracing::error!("{}", cluster.serve().await);
+    std::future::pending().await
+}
+
 /// Runs `command` and passes signals on to it, then ends the processes that it has left. Returns its exit code.
-async fn run_to_end(mut command: std::process::Command, signals: &mut EndingSignals) -> io::Result<i32> {
+async fn run_to_end(mut command: Command, signals: &mut EndingSignals) -> io::Result<i32> {
     let mut children = ChildProcesses::adopt_orphans()?;
     let pid = Pid::from_child(&command.spawn()?);
     let code = loop {

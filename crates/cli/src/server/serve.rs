@@ -50,8 +50,8 @@ Ctrl-C or SIGTERM shuts the broker down gracefully, a second one stops it at onc
 /// The address for metrics and health checks with `--container`.
 const CONTAINER_METRICS: &str = "0.0.0.0:9404";
 
-/// The options that `--temporary` excludes: they name data that must stay, another cluster, or protection.
-const NOT_TEMPORARY: [&str; 12] = [
+/// The options that `--temporary` excludes: they name data that must stay, another cluster, or secrets.
+const NOT_TEMPORARY: [&str; 11] = [
     "data",
     "config",
     "container",
@@ -62,7 +62,6 @@ const NOT_TEMPORARY: [&str; 12] = [
     "tls",
     "tls_cert",
     "tls_key",
-    "login",
     "add_scram",
 ];
 
@@ -129,7 +128,7 @@ pub struct BrokerArgs {
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     tls_key: Option<PathBuf>,
     /// Clients have to log in, by SCRAM unless sasl.enabled.mechanisms says otherwise; --as is the first who can, and
-    /// nodes log in as it
+    /// nodes log in as it. With --temporary, ACLs are checked too, and the line of JSON has a super user
     #[arg(long)]
     login: bool,
     /// Add a user when the cluster starts for the first time: SCRAM-SHA-512=[name=NAME,passwordfile=FILE], as
@@ -208,6 +207,7 @@ impl BrokerArgs {
             overrides: self.console.added_to(self.set),
             listen: self.listen,
             durable: self.durable,
+            authenticate: self.login,
             metrics: self.metrics,
             metrics_partitions: Some(self.metrics_partitions),
             log_levels,
@@ -245,7 +245,7 @@ pub async fn run(
         return temporary::serve(plan, args.stop_with_stdin).await;
     }
     if args.temporary_cluster.is_used() || args.stop_with_stdin {
-        return Err(CommandError::usage("--nodes, --seed and --stop-with-stdin need --temporary"));
+        return Err(CommandError::usage("--nodes, --seed, --apply, --faults and --stop-with-stdin need --temporary"));
     }
     // Before the start, which may recover logs for a long time, so that no signal is missed.
     let mut signals = SignalListener::listen()?;

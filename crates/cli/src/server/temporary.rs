@@ -5,7 +5,9 @@
 
 pub mod cluster;
 mod data_dir;
+mod node;
 pub mod plan;
+mod proxied_ports;
 mod seed;
 pub mod signals;
 
@@ -23,27 +25,31 @@ use signals::EndingSignals;
 /// Runs the cluster of `plan` until a signal comes, or with `stops_with_stdin` until standard input ends.
 pub async fn serve(plan: ClusterPlan, stops_with_stdin: bool) -> Result<(), CommandError> {
     let mut signals = EndingSignals::listen()?;
-    let cluster = TemporaryCluster::start(&plan, &mut signals).await?;
+    let mut cluster = TemporaryCluster::start(&plan, &mut signals).await?;
     let served = async {
-        print_ready_line(&cluster)?;
+        print_ready_line(&cluster, &plan)?;
         tokio::select! {
             _ = signals.next() => Ok(()),
             () = end_of_stdin(), if stops_with_stdin => Ok(()),
-            error = cluster.error() => Err(node_errors::of_cluster(&error)),
+            error = cluster.serve() => Err(node_errors::of_cluster(&error)),
         }
     };
     let served = served.await;
     served.and(cluster.stop().await)
 }
 
-fn print_ready_line(cluster: &TemporaryCluster) -> io::Result<()> {
+fn print_ready_line(cluster: &TemporaryCluster, plan: &ClusterPlan) -> io::Result<()> {
+    let login = plan.options.login.as_ref();
     let line = json!({
         "bootstrap": cluster.bootstrap(),
         "console": cluster.console_url(),
         "data": host::absolute(cluster.data_dir()),
+        "faults": cluster.faults_url(),
         "metrics": cluster.metrics_address().map(|address| address.to_string()),
+        "password": login.map(|login| login.password.reveal()),
         "pid": std::process::id(),
         "schema_registry": cluster.console_url(),
+        "user": login.map(|login| &login.user),
     });
     let mut stdout = io::stdout();
     writeln!(stdout, "{line}")?;

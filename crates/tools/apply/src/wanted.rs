@@ -32,6 +32,22 @@ pub(crate) enum Rule {
 }
 
 impl Wanted {
+    /// Returns whether the files name any ACL.
+    pub fn has_acls(&self) -> bool {
+        !self.acls.is_empty()
+    }
+
+    /// Lowers the replication factor of each topic, and its `min.insync.replicas`, to at most `most`.
+    pub fn limit_replicas(&mut self, most: i16) {
+        for topic in self.topics.values_mut().filter_map(|(_, topic)| topic.as_mut()) {
+            topic.replication_factor = topic.replication_factor.map(|factor| factor.min(most));
+            let in_sync = topic.configs.get_mut("min.insync.replicas").and_then(Option::as_mut);
+            if let Some(count) = in_sync.filter(|count| count.trim().parse().is_ok_and(|count: i16| count > most)) {
+                *count = most.to_string();
+            }
+        }
+    }
+
     /// Checks the names of a rule that the cluster doesn't have yet, unless its entry insists on them.
     pub(crate) fn check_new(&self, rule: &Rule) -> Result<(), InvalidInput> {
         if self.verbatim.contains(rule) { Ok(()) } else { rule.check() }

@@ -25,5 +25,6 @@ mod partition_reassignment;
 mod profile;
 pub mod records;
 
+pub use administration::apply::new_cluster::FilesToApply;
 pub use administration::cluster::recover_quorum::RecoverQuorumArgs;
 pub use client_command::ClientCommand;

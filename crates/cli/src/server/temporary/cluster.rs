@@ -1,22 +1,24 @@
 //! [`TemporaryCluster`]: starts the nodes of a temporary cluster in this process, and stops them.
 
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use broker::{ClusterError, LogLevels, LoggerLevel, RunningNode, StartError};
+use broker::{ClusterError, LogLevels, LoggerLevel};
 use client::{Admin, Client, ClientConfig, Partition, RequestError};
 use commands::command_error::{CommandError, CommandFailureKind};
+use faults::{FaultError, FaultInjector, FaultRoute, NodeChange, NodeOrder, ProxiedNode};
 use rustix::process::Signal;
-use tokio::sync::oneshot;
+use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 use super::data_dir::{TemporaryDir, remove_abandoned};
+use super::node::{TemporaryNode, on_this_machine};
 use super::plan::ClusterPlan;
+use super::proxied_ports::ProxiedPorts;
 use super::signals::EndingSignals;
-use crate::server::node_console::{BoundConsole, ConsoleByDefault, RunningConsole};
-use crate::server::node_errors;
 
 /// The longest time for the start of the nodes, and for the creation of the topics and records of the seed file.
 const START_MAX: Duration = Duration::from_secs(120);
@@ -31,11 +33,20 @@ const ROOT_LOGGER: &str = "root";
 pub struct TemporaryCluster {
     dir: TemporaryDir,
     log_levels: LogLevels,
-    /// The console of the first node; `None` unless the user has asked for one.
-    console: Option<RunningConsole>,
-    nodes: Vec<RunningNode>,
-    /// The results of the nodes that are starting, the one with the lowest id last.
-    starting: Vec<oneshot::Receiver<Result<RunningNode, StartError>>>,
+    /// The nodes in the order of their ids, which begin at 1.
+    nodes: Vec<TemporaryNode>,
+    /// The addresses for clients, separated by commas.
+    bootstrap: String,
+    /// The ports of the nodes; none without `--faults`.
+    ports: Vec<ProxiedPorts>,
+    faults: Option<Faults>,
+}
+
+/// The parts of a cluster with `--faults`.
+struct Faults {
+    injector: Arc<FaultInjector>,
+    route: FaultRoute,
+    orders: mpsc::Receiver<NodeOrder>,
 }
 
 impl TemporaryCluster {
@@ -53,9 +64,10 @@ impl TemporaryCluster {
         let mut cluster = TemporaryCluster {
             dir,
             log_levels: plan.options.log_levels.clone(),
-            console: None,
             nodes: Vec::new(),
-            starting: Vec::new(),
+            bootstrap: String::new(),
+            ports: Vec::new(),
+            faults: None,
         };
         let too_slow = |_| Err(CommandError::failed(format!("the cluster is not ready after {START_MAX:?}")));
         let started = tokio::select! {
@@ -74,50 +86,54 @@ impl TemporaryCluster {
     }
 
     async fn make_ready(&mut self, plan: &ClusterPlan) -> Result<(), CommandError> {
-        self.start_nodes(plan, &[1]).await?;
-        self.start_nodes(plan, &Vec::from_iter(2..=plan.nodes)).await?;
-        let console = BoundConsole::open(&self.nodes[0], &plan.options, ConsoleByDefault::Never);
-        self.console = console.and_then(BoundConsole::start);
-        if plan.nodes == 1 && plan.seed.is_empty() {
-            return Ok(());
-        }
-        let config =
-            ClientConfig { client_id: "ottla-seed".to_owned(), retry_backoff: PAUSE, ..ClientConfig::default() };
-        let client = Client::connect_with(&self.bootstrap(), config).await?;
-        // A topic gets replicas only on the nodes that are in service at its creation.
-        until_all_nodes_know(&client, &[]).await?;
-        let topics = plan.seed.create_topics(&client.admin()).await?;
-        until_all_nodes_know(&client, &topics).await?;
-        plan.seed.produce(&client).await
-    }
-
-    /// Starts the nodes with these ids side by side. The nodes join the first node if it runs already.
-    async fn start_nodes(&mut self, plan: &ClusterPlan, ids: &[usize]) -> Result<(), CommandError> {
-        let first_node = self.nodes.first().map(address_of);
         host::Disk::real().create_dir_all(&self.dir.of_node(0).with_file_name(super::plan::TIER))?;
-        for &id in ids.iter().rev() {
-            let options = plan.node_options(id, &self.dir.of_node(id), first_node);
-            self.starting.push(on_thread(move || broker::start(&options)));
+        let mut proxies = self.start_nodes(plan, 1).await?;
+        proxies.extend(self.start_nodes(plan, plan.nodes).await?);
+        self.nodes[0].open_console();
+        self.bootstrap = joined(self.nodes.iter().filter_map(TemporaryNode::address));
+        let config =
+            ClientConfig { client_id: "ottla-temporary".to_owned(), retry_backoff: PAUSE, ..ClientConfig::default() };
+        let client = Client::unconnected(&self.bootstrap, config, plan.login(), None).map_err(CommandError::failed)?;
+        if plan.has_faults {
+            self.bootstrap = joined(proxies.iter().map(|node| on_this_machine(node.proxy.address)));
+            let (sender, orders) = mpsc::channel(1);
+            let injector = FaultInjector::start(proxies, &client, sender);
+            self.faults = Some(Faults { route: FaultRoute::start(Arc::clone(&injector))?, injector, orders });
         }
-        while !self.starting.is_empty() {
-            self.finish_next_start().await?;
+        if plan.nodes > 1 {
+            // A topic gets replicas only on the nodes that are in service at its creation.
+            until_all_nodes_know(&client, &[]).await?;
+        }
+        plan.files.apply_to(&client).await?;
+        if !plan.seed.is_empty() {
+            until_all_nodes_know(&client, &plan.seed.create_topics(&client.admin()).await?).await?;
+            plan.seed.produce(&client).await?;
         }
         Ok(())
     }
 
-    /// Waits for a starting node. Safe to cancel: the node then still counts as starting.
-    async fn finish_next_start(&mut self) -> Result<(), CommandError> {
-        let Some(starting) = self.starting.last_mut() else { return Ok(()) };
-        let started = starting.await;
-        self.starting.pop();
-        let started = started.map_err(|_| CommandError::failed("the start of a node has panicked"))?;
-        self.nodes.push(started.map_err(node_errors::of_start)?);
-        Ok(())
+    /// Starts the nodes up to the id `last` side by side, and returns their proxies. They join the first node if that
+    /// runs already.
+    async fn start_nodes(&mut self, plan: &ClusterPlan, last: usize) -> Result<Vec<ProxiedNode>, CommandError> {
+        let (first_node, mut proxies) = (self.nodes.first().and_then(TemporaryNode::address), Vec::new());
+        for id in self.nodes.len() + 1..=last {
+            let mut options = plan.node_options(id, &self.dir.of_node(id), first_node);
+            if plan.has_faults {
+                let (ports, proxy) = ProxiedPorts::open(&mut options)?;
+                self.ports.push(ports);
+                proxies.push(proxy);
+            }
+            self.nodes.push(TemporaryNode::start(options));
+        }
+        for node in &mut self.nodes {
+            node.settle().await?;
+        }
+        Ok(proxies)
     }
 
-    /// Returns the addresses of all nodes in the order of their ids, separated by commas.
-    pub fn bootstrap(&self) -> String {
-        self.nodes.iter().map(|node| address_of(node).to_string()).collect::<Vec<_>>().join(",")
+    /// Returns the addresses of all nodes for clients in the order of their ids, separated by commas.
+    pub fn bootstrap(&self) -> &str {
+        &self.bootstrap
     }
 
     /// Returns the directory that has the data of all nodes.
@@ -127,37 +143,60 @@ impl TemporaryCluster {
 
     /// Returns the address at which the first node serves metrics; `None` without `--metrics`.
     pub fn metrics_address(&self) -> Option<SocketAddr> {
-        self.nodes.first()?.metrics_address()
+        self.nodes.first()?.running()?.metrics_address()
     }
 
     /// Returns the address of the console for a browser; `None` without `--console`.
     pub fn console_url(&self) -> Option<&str> {
-        self.console.as_ref().map(|console| console.url.as_str())
+        self.nodes.first()?.console_url()
     }
 
-    /// Waits until a node can't serve in the cluster any longer, and returns the reason.
-    pub async fn error(&self) -> ClusterError {
-        let mut errors: Vec<_> = self.nodes.iter().map(|node| Box::pin(node.cluster_error())).collect();
-        std::future::poll_fn(|context| {
-            errors.iter_mut().map(|error| error.as_mut().poll(context)).find(Poll::is_ready).unwrap_or(Poll::Pending)
-        })
-        .await
+    /// Returns the URL at which tests ask for faults; `None` without `--faults`.
+    pub fn faults_url(&self) -> Option<String> {
+        self.faults.as_ref().map(|faults| faults.route.url())
+    }
+
+    /// Returns what makes the faults; `None` without `--faults`.
+    pub fn injector(&self) -> Option<Arc<FaultInjector>> {
+        self.faults.as_ref().map(|faults| Arc::clone(&faults.injector))
+    }
+
+    /// Stops and starts nodes as faults demand, until a node can't serve in the cluster any longer. Returns the reason.
+    pub async fn serve(&mut self) -> ClusterError {
+        loop {
+            let order = async { self.faults.as_mut()?.orders.recv().await };
+            let NodeOrder { node: id, change, done } = tokio::select! {
+                Some(order) = order => order,
+                error = first_error(&self.nodes) => return error,
+            };
+            let node = &mut self.nodes[id.0 as usize - 1];
+            match change {
+                NodeChange::Stop => node.begin_stop(),
+                NodeChange::Start => node.begin_start(),
+            }
+            let outcome = node.settle().await.map_err(|error| FaultError::Impossible(error.to_string()));
+            if id.0 == 1 {
+                node.open_console();
+            }
+            let _ = done.send(outcome);
+        }
     }
 
     /// Stops all nodes and removes their data.
     pub async fn stop(mut self) -> Result<(), CommandError> {
-        self.console = None;
+        self.faults = None;
         // Each node would warn that the others are gone. A user who has asked for more than warnings still gets all.
         if self.log_levels.all().contains(&(ROOT_LOGGER, LoggerLevel::Warn)) {
             let _ = self.log_levels.change([(ROOT_LOGGER, Some(LoggerLevel::Error))]);
         }
-        // A node that runs would create files again while they are removed.
+        // A node that runs would create files again while they are removed. One that starts needs the others.
         let stopped = async {
-            while !self.starting.is_empty() {
-                let _ = self.finish_next_start().await;
+            for node in &mut self.nodes {
+                let _ = node.settle().await;
             }
-            for stopping in self.nodes.drain(..).map(|node| on_thread(|| node.shutdown())).collect::<Vec<_>>() {
-                let _ = stopping.await;
+            self.nodes.iter_mut().for_each(TemporaryNode::begin_stop);
+            for node in &mut self.nodes {
+                let _ = node.settle().await;
             }
         };
         if timeout(STOP_MAX, stopped).await.is_err() {
@@ -170,20 +209,16 @@ impl TemporaryCluster {
     }
 }
 
-/// Runs `work` on a new thread. Unlike the blocking threads of the runtime, the thread doesn't delay the exit.
-fn on_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> oneshot::Receiver<T> {
-    let (sender, result) = oneshot::channel();
-    std::thread::spawn(move || drop(sender.send(work())));
-    result
+async fn first_error(nodes: &[TemporaryNode]) -> ClusterError {
+    let mut errors: Vec<_> = nodes.iter().map(|node| Box::pin(node.error())).collect();
+    std::future::poll_fn(|context| {
+        errors.iter_mut().map(|error| error.as_mut().poll(context)).find(Poll::is_ready).unwrap_or(Poll::Pending)
+    })
+    .await
 }
 
-/// Returns the address at which clients on this machine reach `node`.
-fn address_of(node: &RunningNode) -> SocketAddr {
-    let mut address = node.addresses()[0];
-    if address.ip().is_unspecified() {
-        address.set_ip(if address.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
-    }
-    address
+fn joined(addresses: impl Iterator<Item = SocketAddr>) -> String {
+    addresses.map(|address| address.to_string()).collect::<Vec<_>>().join(",")
 }
 
 /// Waits until each node of the client's bootstrap list knows all of these nodes, and the leaders of `topics`.

@@ -3,7 +3,9 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use broker::ServeOptions;
+use broker::{InterNodeCredentials, ServeOptions};
+use client::{Mechanism, Password, Sasl, ScramHash};
+use commands::FilesToApply;
 use commands::command_error::CommandError;
 
 use super::seed::Seed;
@@ -45,6 +47,20 @@ const RESERVED_KEYS: [&str; 10] = [
     "controller.quorum.bootstrap.servers",
 ];
 
+/// The keys by which clients are sent through the proxies of `--faults`.
+const RESERVED_FOR_FAULTS: [&str; 4] = [
+    "advertised.listeners",
+    "inter.broker.listener.name",
+    "listener.security.protocol.map",
+    "max.incremental.fetch.session.cache.slots",
+];
+
+/// The super user of a cluster with `--login`. The name is unlikely to be in a user's files.
+const ADMIN: &str = "temporary-admin";
+const SUPER_USERS: &str = "super.users";
+const AUTHORIZER: &str = "authorizer.class.name";
+const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
 /// The options that `ottla serve --temporary` and `ottla run` share.
 #[derive(clap::Args)]
 pub struct TemporaryArgs {
@@ -54,6 +70,13 @@ pub struct TemporaryArgs {
     /// File with the topics and records that the temporary cluster begins with, in JSON
     #[arg(long, value_name = "FILE")]
     seed: Option<PathBuf>,
+    /// File of `ottla apply` with the topics, users, ACLs and quotas that the temporary cluster begins with; can be
+    /// repeated
+    #[arg(long, value_name = "FILE")]
+    apply: Vec<PathBuf>,
+    /// Let tests ask the temporary cluster for faults, with `ottla fault` or by HTTP
+    #[arg(long)]
+    pub faults: bool,
 }
 
 /// A temporary cluster that isn't started yet.
@@ -62,6 +85,10 @@ pub struct ClusterPlan {
     pub nodes: usize,
     /// The topics and records that the cluster begins with.
     pub seed: Seed,
+    /// The files of `--apply`, which come before the seed.
+    pub files: FilesToApply,
+    /// `true` if clients come through proxies, which make faults on request.
+    pub has_faults: bool,
     /// The options of the user, which all nodes have.
     pub options: ServeOptions,
 }
@@ -69,16 +96,17 @@ pub struct ClusterPlan {
 impl TemporaryArgs {
     /// Returns whether the user has given one of the options.
     pub fn is_used(&self) -> bool {
-        self.nodes.is_some() || self.seed.is_some()
+        self.nodes.is_some() || self.seed.is_some() || !self.apply.is_empty() || self.faults
     }
 
-    /// Checks the user's `options` for the nodes, reads the seed file, and returns the plan of the cluster.
-    pub fn plan(&self, options: ServeOptions) -> Result<ClusterPlan, CommandError> {
+    /// Checks the user's `options` for the nodes, reads the files, and returns the plan of the cluster.
+    pub fn plan(&self, mut options: ServeOptions) -> Result<ClusterPlan, CommandError> {
         let nodes = usize::from(self.nodes.unwrap_or(1));
         for (key, _) in &options.overrides {
             // The broker ignores blanks and invisible characters around a key.
             let key = key.trim_matches(|one: char| !one.is_ascii_graphic());
-            if RESERVED_KEYS.contains(&key) || (key == "advertised.listeners" && nodes > 1) {
+            let is_for_faults = self.faults && RESERVED_FOR_FAULTS.contains(&key);
+            if RESERVED_KEYS.contains(&key) || is_for_faults || (key == "advertised.listeners" && nodes > 1) {
                 return Err(CommandError::usage(format!("a temporary cluster sets {key} itself: leave it out")));
             }
         }
@@ -86,11 +114,33 @@ impl TemporaryArgs {
             return Err(CommandError::usage("--listen is for one node; several nodes take free ports on 127.0.0.1"));
         }
         let seed = self.seed.as_deref().map(Seed::read).transpose()?.unwrap_or_default();
-        Ok(ClusterPlan { nodes, seed, options })
+        let files = FilesToApply::read(&self.apply, nodes)?;
+        if options.authenticate {
+            demand_logins(&mut options);
+        } else if files.has_acls() && !options.overrides.iter().any(|(key, _)| key == AUTHORIZER) {
+            return Err(CommandError::usage("the ACLs of --apply need --login"));
+        }
+        Ok(ClusterPlan { nodes, seed, files, has_faults: self.faults, options })
     }
 }
 
+/// Makes the nodes check ACLs, and gives them a super user with a new password.
+fn demand_logins(options: &mut ServeOptions) {
+    let rng = host::Rng::os();
+    let password = Password::new(format!("{:016x}{:016x}", rng.next_u64(), rng.next_u64()));
+    options.login = Some(InterNodeCredentials { user: ADMIN.to_owned(), password });
+    let theirs = options.overrides.iter().rfind(|(key, _)| key == SUPER_USERS).map(|(_, users)| format!(";{users}"));
+    options.overrides.push((SUPER_USERS.to_owned(), format!("User:{ADMIN}{}", theirs.unwrap_or_default())));
+    options.overrides.insert(0, (AUTHORIZER.to_owned(), STANDARD_AUTHORIZER.to_owned()));
+}
+
 impl ClusterPlan {
+    /// Returns the login of the cluster's super user; `None` without `--login`.
+    pub fn login(&self) -> Option<Sasl> {
+        let InterNodeCredentials { user, password } = self.options.login.clone()?;
+        Some(Sasl::with_password(Mechanism::Scram(ScramHash::Sha512), user, password))
+    }
+
     /// Returns the options of the node `id` with the data directory `dir`. The node joins the node at `first_node`.
     /// With `None`, the node bootstraps the cluster.
     pub fn node_options(&self, id: usize, dir: &Path, first_node: Option<SocketAddr>) -> ServeOptions {

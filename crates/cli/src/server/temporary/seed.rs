@@ -12,7 +12,7 @@ use admin::invalid_input::InvalidInput;
 use admin::records::json_input::fields::{JsonFields, WrittenValue};
 use admin::records::json_input::record::{JsonRecord, VALUE};
 use admin::records::json_input::splitter::{JsonSplitter, JsonText};
-use client::{Admin, Client, Header, NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
+use client::{Admin, Client, ErrorCode, Header, NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
 use commands::command_error::CommandError;
 use commands::input::file;
 
@@ -98,8 +98,12 @@ impl Seed {
     pub async fn create_topics(&self, admin: &Admin) -> Result<Vec<&str>, CommandError> {
         let topics: Vec<NewTopic> = self.topics.values().map(|topic| topic.new.clone()).collect();
         for (name, created) in admin.create_topics(&topics).await? {
-            let line = self.topics.get(&name).map_or(0, |topic| topic.line);
-            created.map_err(|refusal| error_in(&self.file, line, refusal))?;
+            let Some(topic) = self.topics.get(&name) else { continue };
+            match created {
+                // A file of `--apply` has described it.
+                Err(refusal) if refusal.code == ErrorCode::TOPIC_ALREADY_EXISTS && !topic.is_described => {}
+                created => created.map_err(|refusal| error_in(&self.file, topic.line, refusal))?,
+            }
         }
         Ok(self.topics.keys().map(String::as_str).collect())
     }

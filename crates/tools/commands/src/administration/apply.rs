@@ -2,6 +2,7 @@
 
 mod guards;
 mod inputs;
+pub mod new_cluster;
 mod report;
 
 use std::io::{self, IsTerminal};

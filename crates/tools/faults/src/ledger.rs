@@ -1,0 +1,159 @@
+//! [`Ledger`]: the faults that wait for requests, and how often each fault was met.
+
+use std::collections::{BTreeMap, HashMap};
+
+use record::Uuid;
+use serde::{Deserialize, Serialize};
+use wire::ApiKey;
+
+use crate::fault::{Effect, Fault, RequestFault, Selector};
+use crate::requests::{Refusal, Subjects, TopicName};
+
+/// The state of a fault.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FaultReport {
+    /// The number of the fault, from 1.
+    pub id: u64,
+    /// The fault in words.
+    pub description: String,
+    /// The number of times that the fault shall happen.
+    pub count: u32,
+    /// The number of times that it has happened.
+    pub met: u32,
+}
+
+/// The reports of all faults, the oldest first.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FaultList {
+    /// The reports.
+    pub faults: Vec<FaultReport>,
+}
+
+/// A function that learns of each fault that happens, in words.
+pub type Witness = Box<dyn Fn(&str) + Send>;
+
+/// The faults of one cluster.
+#[derive(Default)]
+pub struct Ledger {
+    last_id: u64,
+    reports: BTreeMap<u64, FaultReport>,
+    /// The faults that further requests shall meet, by id. The oldest that fits a request takes it.
+    waiting: BTreeMap<u64, RequestFault>,
+    /// The ids of topics as clients have learned them, since newer requests have no names.
+    topic_ids: HashMap<String, Uuid>,
+    witness: Option<Witness>,
+}
+
+/// The fault that one request has met.
+pub enum Met {
+    /// The request, or a part of it, gets an error.
+    Refusal(Refusal),
+    /// Any other effect.
+    Other(Effect),
+}
+
+impl Ledger {
+    /// Adds a fault, which has happened already unless it waits for requests.
+    pub fn add(&mut self, fault: Fault) -> FaultReport {
+        self.last_id += 1;
+        let (id, description) = (self.last_id, fault.to_string());
+        let (count, met) = match fault {
+            Fault::OnRequests(fault) => (self.waiting.entry(id).or_insert(fault).count, 0),
+            Fault::Now(_) => {
+                self.witness.iter().for_each(|witness| witness(&description));
+                (1, 1)
+            }
+        };
+        self.reports.entry(id).or_insert(FaultReport { id, description, count, met }).clone()
+    }
+
+    /// Returns the fault that a request meets, and counts it. `subjects` is `None` if the request can't be read.
+    pub fn meet(&mut self, api: ApiKey, subjects: Option<&Subjects<'_>>) -> Option<Met> {
+        let (&id, fault) = self.waiting.iter().find(|(_, fault)| self.fits(fault, api, subjects))?;
+        let mut fault = fault.clone();
+        let report = self.reports.get_mut(&id).expect("a waiting fault has a report");
+        report.met += 1;
+        if report.met == report.count {
+            self.waiting.remove(&id);
+        }
+        let met = match fault.effect {
+            Effect::Refuse(code) => {
+                let topic = fault.selector.topic.clone().map(|name| (self.topic_ids.get(&name).copied(), name));
+                Met::Refusal(Refusal { code, topic, group: fault.selector.group.clone() })
+            }
+            effect => Met::Other(effect),
+        };
+        if let Some(witness) = &self.witness {
+            let topic = subjects.and_then(|subjects| self.name_of(*subjects.topics.first()?));
+            let group = subjects.and_then(|subjects| Some((*subjects.groups.first()?).to_owned()));
+            let (topic, group) = (fault.selector.topic.or(topic), fault.selector.group.or(group));
+            (fault.count, fault.selector) = (1, Selector { api: Some(api), topic, group, ..Selector::default() });
+            witness(&fault.to_string());
+        }
+        Some(met)
+    }
+
+    fn fits(&self, fault: &RequestFault, api: ApiKey, subjects: Option<&Subjects<'_>>) -> bool {
+        let Selector { api: wanted, topic, group, spares_first_batches } = &fault.selector;
+        if wanted.is_some_and(|wanted| wanted != api) {
+            return false;
+        }
+        let Some(subjects) = subjects else {
+            return topic.is_none()
+                && group.is_none()
+                && matches!(fault.effect, Effect::Delay(_) | Effect::LoseResponse);
+        };
+        let names_topic = |name: &String| subjects.topics.iter().any(|one| one.is(name, self.topic_ids.get(name)));
+        subjects.is_answered
+            && topic.as_ref().is_none_or(names_topic)
+            && group.as_ref().is_none_or(|group| subjects.groups.contains(&group.as_str()))
+            && !(*spares_first_batches && subjects.has_first_batch)
+            && match fault.effect {
+                Effect::Refuse(_) => subjects.can_be_refused,
+                Effect::ExpireMember => !subjects.member.is_empty(),
+                Effect::Delay(_) | Effect::LoseResponse => true,
+            }
+    }
+
+    fn name_of(&self, topic: TopicName<'_>) -> Option<String> {
+        self.topic_ids.iter().find(|(name, id)| topic.is(name, Some(id))).map(|(name, _)| name.clone())
+    }
+
+    /// Returns whether any fault waits for requests.
+    pub fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Returns whether the fault `id` waits for requests.
+    pub fn is_waiting(&self, id: u64) -> bool {
+        self.waiting.contains_key(&id)
+    }
+
+    /// Notes the id that a client has learned for a topic.
+    pub fn learn_topic(&mut self, name: &str, id: Uuid) {
+        if id != Uuid::default() {
+            self.topic_ids.insert(name.to_owned(), id);
+        }
+    }
+
+    /// Tells `witness` of each further fault that happens.
+    pub fn set_witness(&mut self, witness: Witness) {
+        self.witness = Some(witness);
+    }
+
+    /// Returns the report of the fault `id`.
+    pub fn report(&self, id: u64) -> Option<FaultReport> {
+        self.reports.get(&id).cloned()
+    }
+
+    /// Returns all reports.
+    pub fn list(&self) -> FaultList {
+        FaultList { faults: self.reports.values().cloned().collect() }
+    }
+
+    /// Forgets all faults, and returns their last reports.
+    pub fn clear(&mut self) -> FaultList {
+        self.waiting.clear();
+        FaultList { faults: std::mem::take(&mut self.reports).into_values().collect() }
+    }
+}

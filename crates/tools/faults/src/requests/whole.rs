@@ -1,0 +1,52 @@
+//! Errors for the requests that fail as a whole: those of the members of groups, and of transactions.
+
+use wire::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
+use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use wire::messages::end_txn::{EndTxnRequest, EndTxnResponse};
+use wire::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use wire::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
+use wire::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
+use wire::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
+use wire::messages::share_fetch::{ShareFetchRequest, ShareFetchResponse};
+use wire::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+use wire::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+
+use super::{Refusable, Refusal, Subjects};
+
+/// Implements [`Refusable`] for requests whose response has one error. A request's group is in the field in brackets.
+macro_rules! whole {
+    ($($request:ident $([$group:ident])? => $response:ty,)*) => {$(
+        impl<'a> Refusable<'a> for $request<'a> {
+            type Response = $response;
+            const NAMES_TOPICS: bool = false;
+            const NAMES_GROUPS: bool = !stringify!($($group)?).is_empty();
+
+            fn subjects(&self) -> Subjects<'a> {
+                Subjects::of_groups(None$(.or(self.$group.into()))?)
+            }
+
+            fn rest(&self, _: &Refusal) -> Option<Self> {
+                None
+            }
+
+            fn refuse(&self, refusal: &Refusal, response: &mut $response) {
+                response.error_code = refusal.code;
+            }
+        }
+    )*};
+}
+
+whole! {
+    JoinGroupRequest[group_id] => JoinGroupResponse<'a>,
+    SyncGroupRequest[group_id] => SyncGroupResponse<'a>,
+    HeartbeatRequest[group_id] => HeartbeatResponse,
+    LeaveGroupRequest[group_id] => LeaveGroupResponse<'a>,
+    ConsumerGroupHeartbeatRequest[group_id] => ConsumerGroupHeartbeatResponse<'a>,
+    ShareGroupHeartbeatRequest[group_id] => ShareGroupHeartbeatResponse<'a>,
+    ShareFetchRequest[group_id] => ShareFetchResponse<'a>,
+    ShareAcknowledgeRequest[group_id] => ShareAcknowledgeResponse<'a>,
+    InitProducerIdRequest => InitProducerIdResponse,
+    AddOffsetsToTxnRequest[group_id] => AddOffsetsToTxnResponse,
+    EndTxnRequest => EndTxnResponse,
+}

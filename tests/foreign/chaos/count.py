@@ -1,0 +1,64 @@
+"""Counts with librdkafka, as ../README.md describes."""
+
+import os
+import time
+
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
+
+COUNT, STEP, WORK_SECONDS = 300, 10, 0.05
+CLUSTER = {"bootstrap.servers": os.environ["OTTLA_BOOTSTRAP"]}
+
+
+def write_numbers():
+    errors = []
+    producer = Producer(CLUSTER | {"enable.idempotence": True, "on_delivery": lambda error, _: errors.append(error)})
+    for number in range(COUNT):
+        producer.produce("numbers", str(number), partition=number % 3)
+        if number % STEP == 0:
+            time.sleep(WORK_SECONDS)
+    producer.flush()
+    assert errors == [None] * COUNT, errors
+
+
+def repeated(call, *arguments):
+    """Repeats a call of a transaction for as long as its error says so."""
+    while True:
+        try:
+            return call(*arguments)
+        except KafkaException as failure:
+            if not failure.args[0].retriable():
+                raise
+
+
+def copy_numbers():
+    group = {"group.id": "copier", "enable.auto.commit": False, "auto.offset.reset": "earliest"}
+    consumer = Consumer(CLUSTER | group | {"heartbeat.interval.ms": 300, "session.timeout.ms": 6000})
+    producer = Producer(CLUSTER | {"transactional.id": "copier"})
+    consumer.subscribe(["numbers"])
+    repeated(producer.init_transactions)
+    copied = set()
+    while len(copied) < COUNT:
+        records = [record for record in consumer.consume(STEP, timeout=0.2) if not record.error()]
+        if not records:
+            continue
+        positions, member = consumer.position(consumer.assignment()), consumer.consumer_group_metadata()
+        producer.begin_transaction()
+        try:
+            for record in records:
+                producer.produce("copies", record.value(), partition=record.partition())
+            time.sleep(WORK_SECONDS)
+            repeated(producer.send_offsets_to_transaction, positions, member)
+            repeated(producer.commit_transaction)
+            copied.update(record.value() for record in records)
+        except KafkaException as failure:
+            if not failure.args[0].txn_requires_abort():
+                raise
+            repeated(producer.abort_transaction)
+            for partition in consumer.committed(consumer.assignment()):
+                partition.offset = partition.offset if partition.offset >= 0 else OFFSET_BEGINNING
+                consumer.seek(partition)
+    consumer.close()
+
+
+write_numbers()
+copy_numbers()
