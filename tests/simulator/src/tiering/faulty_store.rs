@@ -184,7 +184,7 @@ impl ObjectStore for FaultyStore {
     }
 
     fn check_conditions(&self, key: &str) -> Result<(), StoreError> {
-        self.read(|store| store.check_conditions(key))
+        self.read(|store| store.check_conditions(key).map(drop))
     }
 
     fn copy(&self, from: &str, to: &str) -> Result<(), StoreError> {
