@@ -18,6 +18,7 @@ module.exports = [
     rules: { 'no-var': 'error', 'prefer-const': 'error', eqeqeq: ['error', 'smart'], strict: ['error', 'global'] },
   },
   { files: ['**/*.js'], ignores: [consoleScripts], languageOptions: { sourceType: 'commonjs', globals: globals.node } },
+  { files: ['**/*.mjs'], languageOptions: { globals: globals.nodeBuiltin } },
   // The driver has functions that run in the page.
   { files: ['tests/foreign/browser/*.js'], languageOptions: { globals: globals.browser } },
   {
