@@ -2,13 +2,14 @@
 # Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's
 # tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
 # kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of Kafka
-# (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), JUnit with the recipes for the tests of
-# applications (junit, recipes), Avro for Java with a program of ours (avro-jars, avro), clients of a schema registry
+# (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), the recipe for the tests of
+# applications in Go (recipes), Avro for Java with a program of ours (avro-jars, avro), clients of a schema registry
 # (serializers), Playwright with axe-core (browser), and an identity provider (identity). The distribution has kcat,
 # Chromium, Prometheus (prometheus), nginx (nginx), and the tools that watch and harm a broker. Clients are pinned to
 # versions, most of them by hash. The script keeps what is installed already, so running it again costs next to nothing.
 #
-# `setup.sh seaweedfs` installs only that object store, with micromamba. The tests that need it do so themselves.
+# `setup.sh seaweedfs` and `setup.sh minio` install only that object store, with micromamba. The tests that need it do
+# so themselves.
 #
 # It needs the Python of .python-version, Go 1.27, Node.js 26 with npm, JDK 25 and Maven 3.10. It also needs Debian or
 # Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
@@ -21,7 +22,6 @@ venv=target/foreign/python
 kafka=target/foreign/kafka
 releases=(2.8.2 3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
 flink=target/foreign/flink-jars
-junit=target/foreign/junit
 avro=target/foreign/avro-jars
 node=target/foreign/node
 go=target/foreign/go
@@ -95,7 +95,7 @@ has_jars() { # DIRECTORY TO
 has_all_jars() {
   local version
   for version in "${releases[@]}"; do has_jars kafka-release "$kafka-$version" || return 1; done
-  has_jars java "$kafka" && has_jars flink "$flink" && has_jars recipes/junit "$junit" && has_jars avro "$avro"
+  has_jars java "$kafka" && has_jars flink "$flink" && has_jars avro "$avro"
 }
 install_jars() { # DIRECTORY TO [MAVEN_OPTION...]
   local pom=tests/foreign/$1/pom.xml to=$2
@@ -128,8 +128,8 @@ compile_java() {
   compile java "$kafka" Client.java Tools.java Member.java Counter.java Registry.java
   compile login/java "$kafka" Login.java
   compile share/java "$kafka" Worker.java
+  compile chaos/java "$kafka" Count.java
   compile flink "$flink" Sink.java
-  compile recipes/junit "$junit/libs/*:$kafka" OrdersTest.java
   compile avro "$avro" Oracle.java
 }
 compile() { # DIRECTORY JARS FILE...
@@ -197,6 +197,7 @@ install_go_client() {
   build_go tests/foreign/go "$go" client.go lag.go records.go serve.go member.go franz.go segmentio.go transact.go
   build_go tests/foreign/sarama "$sarama" main.go
   build_go tests/foreign/login/go target/foreign/login/go main.go
+  build_go tests/foreign/chaos/go target/foreign/chaos/go main.go
   build_go tests/foreign/share/go target/foreign/share/go main.go
   build_go tests/foreign/recipes/go target/foreign/recipes/go orders_test.go
   build_go tests/foreign/serializers/go target/foreign/serializers/go main.go formats.go
@@ -221,7 +222,6 @@ install_clients() {
   (
     install_jars java "$kafka"
     install_jars flink "$flink"
-    install_jars recipes/junit "$junit"
     install_jars avro "$avro"
     install_releases &
     compile_java
@@ -237,12 +237,14 @@ install_clients() {
   return "$status"
 }
 
-install_seaweedfs() {
-  local version=4.18 to=$PWD/target/foreign/seaweedfs
-  if compgen -G "$to/conda-meta/seaweedfs-$version-*.json" > /dev/null; then return 0; fi
+install_from_conda() { # DIRECTORY PACKAGE=VERSION...
+  local to=$PWD/target/foreign/$1
+  shift
+  if [[ -e $to/packages && $(< "$to/packages") == "$*" ]]; then return 0; fi
   command -v micromamba > /dev/null || return 1
   rm -rf "$to"
-  fetch 300 micromamba create --quiet --yes --prefix "$to" --channel conda-forge "seaweedfs=$version"
+  fetch 300 micromamba create --quiet --yes --prefix "$to" --channel conda-forge "$@"
+  echo "$*" > "$to/packages"
 }
 
 # A second run, such as that of .ci/scripts, waits for the first one instead of removing its unfinished directories.
@@ -250,10 +252,16 @@ mkdir -p target/foreign
 exec 9> target/foreign/setup.lock
 flock 9
 
-if [[ ${1-} == seaweedfs ]]; then
-  install_seaweedfs
-  exit
-fi
+case ${1-} in
+  seaweedfs)
+    install_from_conda seaweedfs seaweedfs=4.18
+    exit
+    ;;
+  minio)
+    install_from_conda minio minio-server=2025.01.20.14.49.07 minio-client=2025.08.13.08.35.41
+    exit
+    ;;
+esac
 
 check_toolchains
 install_packages
