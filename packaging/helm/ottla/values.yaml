@@ -61,7 +61,8 @@ console:
 metrics:
   podMonitor: false
   alertRules: false
-  labels: {}              # the labels by which your Prometheus selects both
+  recordingRules: false   # the series that dashboards for kafka_exporter and the JMX exporter read
+  labels: {}              # the labels by which your Prometheus selects these objects
 
 # The store of tiered topics.
 tier:

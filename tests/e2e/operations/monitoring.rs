@@ -1,9 +1,10 @@
-//! Tests of the lag metrics, and of the alert rules and the dashboard in `packaging/monitoring`.
+//! Tests of the lag metrics, and of the rules and the dashboard in `packaging/monitoring`.
 
 mod alerts;
 mod lag;
 mod names;
 mod prometheus;
+mod recording_rules;
 
 use harness::calls::topic_name;
 use harness::connection::{Connection, error_name};

@@ -87,9 +87,10 @@ def run() -> None:
     no_number_is_rounded()
     rendered = release.helm("template", "other", CHART, "--values=-", stdin=json.dumps(RARE))
     release.kubectl("create", "--dry-run=server", "--warnings-as-errors", "--filename=-", stdin=rendered)
-    rendered = release.helm("template", CHART, "--set=metrics.podMonitor=true,metrics.alertRules=true")
-    rules = textwrap.indent((REPOSITORY / "packaging/monitoring/alerts.yml").read_text().strip(), "  ", lambda _: True)
-    assert "kind: PodMonitor" in rendered and rules in rendered
+    for value, file in {"alertRules": "alerts.yml", "recordingRules": "recording-rules.yml"}.items():
+        rendered = release.helm("template", CHART, f"--set=metrics.podMonitor=true,metrics.{value}=true")
+        rules = textwrap.indent((REPOSITORY / "packaging/monitoring" / file).read_text().strip(), "  ", lambda _: True)
+        assert "kind: PodMonitor" in rendered and rules in rendered, f"the chart's copy of {file} differs"
     assert "--set=ottla.metrics.show.names" not in release.helm("template", CHART, "--set=auth.secret=admin")
 
 

@@ -25,3 +25,12 @@ metadata:
 spec:
   {{- .Files.Get "files/alerts.yml" | nindent 2 }}
 {{- end }}
+{{- if .Values.metrics.recordingRules }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- merge (dict "name" (print $metadata.name "-recording")) $metadata | toYaml | nindent 2 }}
+spec:
+  {{- .Files.Get "files/recording-rules.yml" | nindent 2 }}
+{{- end }}

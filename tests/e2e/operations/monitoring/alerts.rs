@@ -38,6 +38,10 @@ const TIERED: &str = "ottla-tiered";
 /// The job of a node with a link to another cluster.
 const STANDBY: &str = "ottla-standby";
 
+/// The prefixes of the metrics whose panels have data only in the jobs [`STANDBY`] and [`TIERED`].
+const LINK_METRICS: &str = "ottla_link_";
+const TIER_METRICS: &str = "ottla_tier_";
+
 #[test(needs_root, needs_tools)]
 fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     require_strace();
@@ -138,6 +142,7 @@ fn a_link_fails(prometheus: &Prometheus, mut standby: Broker, profiles: &Profile
     on(&source, "topic create deleted");
     on(&standby, links::CREATE);
     on(&standby, "link wait old");
+    assert_feature_has_data(prometheus, STANDBY, LINK_METRICS);
     prometheus.assert_fired_by(STANDBY, &["OttlaLinkIncomplete"], || on(&source, "topic delete deleted"));
     on(&standby, "topic delete deleted");
     prometheus.assert_fired_by(STANDBY, &["OttlaLinkLagUnknown", "OttlaLinkBehind"], || {
@@ -152,22 +157,39 @@ fn a_link_fails(prometheus: &Prometheus, mut standby: Broker, profiles: &Profile
     prometheus.assert_fired_by(STANDBY, &["OttlaLinkSourceHasMore"], || links::write(&source, "orders", "late"));
 }
 
+/// Checks all panels except those of links and tiered storage.
 fn assert_panels_have_data(prometheus: &Prometheus, node: &Broker) {
+    let mut connection = Connection::open(node);
+    let is_general = |query: &&String| !query.contains(LINK_METRICS) && !query.contains(TIER_METRICS);
+    for query in dashboard_queries(CLUSTER).iter().filter(is_general) {
+        testkit::wait_until(&format!("`{query}` returns a number"), || {
+            // Rates need traffic. The second request fails.
+            let _ = ["jobs", "missing"].map(|topic| connection.produce(topic, 0, small_batch()));
+            has_number(prometheus, query)
+        });
+    }
+}
+
+/// Checks the panels of the metrics whose names begin with `prefix`.
+fn assert_feature_has_data(prometheus: &Prometheus, job: &str, prefix: &str) {
+    for query in dashboard_queries(job).iter().filter(|query| query.contains(prefix)) {
+        testkit::wait_until(&format!("`{query}` returns a number"), || has_number(prometheus, query));
+    }
+}
+
+/// Returns the queries of the dashboard's panels and of its list of clusters, as Grafana sends them for `job`.
+fn dashboard_queries(job: &str) -> Vec<String> {
     let dashboard: Value = serde_json::from_slice(&fs::read(packaged("dashboard.json")).unwrap()).unwrap();
     let panels = dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row");
     let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
     let mut queries: Vec<&str> = targets.map(|target| target["expr"].as_str().unwrap()).collect();
     let variable = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
     queries.push(variable.strip_prefix("label_values(").and_then(|rest| rest.strip_suffix(", job)")).unwrap());
-    let mut connection = Connection::open(node);
-    for query in queries {
-        let query = query.replace("$job", CLUSTER).replace("$__rate_interval", RANGE);
-        testkit::wait_until(&format!("`{query}` returns a number"), || {
-            // Rates need traffic. The second request fails.
-            let _ = ["jobs", "missing"].map(|topic| connection.produce(topic, 0, small_batch()));
-            prometheus.query(&query).iter().any(|series| series["value"][1] != "NaN")
-        });
-    }
+    queries.iter().map(|query| query.replace("$job", job).replace("$__rate_interval", RANGE)).collect()
+}
+
+fn has_number(prometheus: &Prometheus, query: &str) -> bool {
+    prometheus.query(query).iter().any(|series| series["value"][1] != "NaN")
 }
 
 /// Node 2 fails and misses a record, which node 3 has when it fails too. The operator continues without that record.
@@ -260,6 +282,7 @@ fn tiered_storage_fails(prometheus: &Prometheus, node: &Broker) {
     Connection::open(node).create_topic_with("t", 1, &[("remote.storage.enable", "true"), ("local.retention.ms", "1")]);
     produce_aged(node, "t", HOUR_MS);
     testkit::wait_until("the record is uploaded", || !prometheus.query("ottla_tier_stored_bytes > 0").is_empty());
+    assert_feature_has_data(prometheus, TIERED, TIER_METRICS);
     prometheus.assert_fired_by(TIERED, &["OttlaTieredReplicasFailing"], || {
         let below =
             |dir: PathBuf| dir.read_dir().unwrap().map(|entry| entry.unwrap().path()).find(|path| path.is_dir());

@@ -1,4 +1,4 @@
-//! A real Prometheus that scrapes the nodes of a test and evaluates the packaged alert rules.
+//! A real Prometheus that scrapes the nodes of a test and evaluates packaged rules.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -47,16 +47,22 @@ fn repository() -> PathBuf {
 }
 
 impl Prometheus {
-    /// Starts a Prometheus that scrapes the addresses of each job. It takes five seconds or more to begin.
+    /// Starts a Prometheus with the alert rules that scrapes the addresses of each job. It takes five seconds or more
+    /// to begin.
     pub fn start(jobs: &[(&str, Vec<String>)]) -> Prometheus {
+        Prometheus::start_with("alerts.yml", jobs)
+    }
+
+    /// Starts a Prometheus like [`Prometheus::start`], with the rules of the packaged `file` instead.
+    pub fn start_with(file: &str, jobs: &[(&str, Vec<String>)]) -> Prometheus {
         let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
-        let rules = fs::read_to_string(packaged("alerts.yml")).unwrap();
-        fs::write(home.path().join("alerts.yml"), rules.lines().map(shortened).collect::<String>()).unwrap();
+        let rules = fs::read_to_string(packaged(file)).unwrap();
+        fs::write(home.path().join(file), rules.lines().map(shortened).collect::<String>()).unwrap();
         let job =
             |(name, targets): &(&str, Vec<String>)| json!({"job_name": name, "static_configs": [{"targets": targets}]});
         let config = json!({
             "global": {"scrape_interval": SCRAPE_INTERVAL, "evaluation_interval": "250ms"},
-            "rule_files": ["alerts.yml"],
+            "rule_files": [file],
             "scrape_configs": jobs.iter().map(job).collect::<Vec<_>>(),
         });
         fs::write(home.path().join("prometheus.yml"), config.to_string()).unwrap();
@@ -148,8 +154,12 @@ impl Drop for Prometheus {
     }
 }
 
-/// Returns a line of the rules with a `for` of zero or a short range. The thresholds stay as they are.
+/// Returns a line of the rules with a `for` of zero or a short range, and drops the `interval` of a group. The
+/// thresholds stay as they are.
 fn shortened(line: &str) -> String {
+    if line.trim_start().starts_with("interval: ") {
+        return String::new();
+    }
     if let Some((indent, _)) = line.split_once("for: ").filter(|(indent, _)| indent.trim().is_empty()) {
         return format!("{indent}for: 0s\n");
     }
