@@ -4,9 +4,10 @@
 # kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of Kafka
 # (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), the recipe for the tests of
 # applications in Go (recipes), Avro for Java with a program of ours (avro-jars, avro), clients of a schema registry
-# (serializers), Playwright with axe-core (browser), and an identity provider (identity). The distribution has kcat,
-# Chromium, Prometheus (prometheus), nginx (nginx), and the tools that watch and harm a broker. Clients are pinned to
-# versions, most of them by hash. The script keeps what is installed already, so running it again costs next to nothing.
+# (serializers), Playwright with axe-core (browser), an identity provider (identity), and DuckDB (duckdb). The
+# distribution has kcat, Chromium, Prometheus (prometheus), nginx (nginx), and the tools that watch and harm a broker.
+# Clients are pinned to versions, most of them by hash. The script keeps what is installed already, so running it again
+# costs next to nothing.
 #
 # `setup.sh seaweedfs` and `setup.sh minio` install only that object store, with micromamba. The tests that need it do
 # so themselves.
@@ -218,6 +219,7 @@ install_clients() {
   local pids=() pid status=0
   install_python_clients python 'confluent_kafka, kafka, aiokafka' & pids+=($!)
   install_python_clients serializers/python 'confluent_kafka.schema_registry, fastavro' & pids+=($!)
+  install_python_clients duckdb duckdb_cli & pids+=($!)
   # Maven runs once at a time, because its store of downloads is not safe for several processes.
   (
     install_jars java "$kafka"

@@ -21,8 +21,8 @@ Comments:
   <!-- test: until -->      repeats each command of the next block until it passes
   <!-- test: fails -->      expects a non-zero exit code from each command of the next block; `until fails` does both
   <!-- setup: COMMANDS -->  runs hidden commands, on one or several lines; each must succeed. setup.sh defines
-                            `start_broker [OPTIONS]` (job %1), `start_cluster [OPTIONS]` (jobs %1 to %3)
-                            and `await_brokers COUNT`.
+                            `start_broker [OPTIONS]` (job %1), `start_cluster [OPTIONS]` (jobs %1 to %3),
+                            `await_brokers COUNT` and `use_duckdb`.
 """
 
 import argparse
@@ -47,7 +47,8 @@ def main() -> int:
         sys.exit(f"{binary} is missing: run `cargo build`, or set OTTLA_BINARY")
     if arguments.inside:
         return run_inside(arguments, binary)
-    pages = [path for path in arguments.pages or default_pages() if page.is_testable(path.read_text("utf-8"))]
+    chosen = [path for path in arguments.pages or default_pages() if path not in arguments.skip]
+    pages = [path for path in chosen if page.is_testable(path.read_text("utf-8"))]
     if not pages:
         sys.exit("no page has a `console` block")
     passed = [run_page(path, arguments) for path in pages]
@@ -58,6 +59,7 @@ def main() -> int:
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("pages", nargs="*", type=Path, metavar="PAGE")
+    parser.add_argument("--skip", action="append", default=[], type=Path, metavar="PAGE", help="leave out this page")
     parser.add_argument("--timeout", type=float, default=60, metavar="SECONDS", help="deadline of each command")
     parser.add_argument("--keep-going", action="store_true", help="continue a page after a mismatch")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)

@@ -31,6 +31,14 @@ await_brokers() { # COUNT
   done
 }
 
+# Puts the DuckDB of tests/foreign/setup.sh on the PATH. The wheel's launcher names its Python by a path that a page's
+# machine may hide, so this takes the binary itself.
+use_duckdb() {
+  local binary=("$REPOSITORY"/target/foreign/duckdb/lib/python*/site-packages/duckdb_cli/duckdb)
+  [[ -x ${binary[0]} ]] || { echo "DuckDB is missing: run tests/foreign/setup.sh" && return 1; }
+  PATH=${binary[0]%/*}:$PATH
+}
+
 await_ready() { # PID LOG
   until grep -qs ' ready on ' "$2"; do
     kill -0 "$1" || { cat "$2" && return 1; }

@@ -5,9 +5,18 @@ use std::process::Command;
 use harness::tools::require;
 use harness::{ottla_binary, repository_path};
 
+/// The page that needs DuckDB. It has a test of its own, so that the other pages run without that program.
+const DUCKDB_GUIDE: &str = "docs/guides/duckdb.md";
+
 #[test(needs_root)]
 fn the_commands_of_the_manual_print_what_it_shows() {
-    python(&["tests/manual/run.py"]);
+    python(&["tests/manual/run.py", "--skip", DUCKDB_GUIDE]);
+}
+
+#[test(needs_root, needs_tools)]
+fn decimals_reach_duckdb_and_parquet_exactly() {
+    require(repository_path("target/foreign/duckdb/bin/duckdb"), &["--version"]);
+    python(&["tests/manual/run.py", DUCKDB_GUIDE]);
 }
 
 #[test(needs_root)]
