@@ -1,5 +1,7 @@
 //! Tests of `ottla apply` and `ottla export`.
 
+mod drift;
+
 use std::fs;
 use std::process::{Command, Output, Stdio};
 

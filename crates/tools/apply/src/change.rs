@@ -19,6 +19,8 @@ pub struct Change {
     pub action: Action,
     /// The values that change, for the descriptions.
     pub differences: Vec<Difference>,
+    /// `true` if the change removes something only because the files own it and don't list it.
+    pub is_pruning: bool,
 }
 
 /// The request for a change. A config or a limit of `None` is unset.
@@ -50,8 +52,11 @@ pub struct Difference {
 
 impl Change {
     pub fn risks(&self) -> BTreeSet<Risk> {
-        let deletion = self.action.is_deletion().then_some(Risk::Deletion);
-        self.differences.iter().filter_map(|difference| difference.risk).chain(deletion).collect()
+        self.differences.iter().filter_map(|difference| difference.risk).chain(self.risk_of_removal()).collect()
+    }
+
+    fn risk_of_removal(&self) -> Option<Risk> {
+        if self.is_pruning { Some(Risk::Prune) } else { self.action.is_deletion().then_some(Risk::Deletion) }
     }
 
     /// Returns the change in a few words, such as "create topic `orders`".
@@ -72,7 +77,7 @@ impl Change {
 
     /// Returns the title, and a line for each value that changes.
     pub fn text(&self) -> String {
-        let title = self.title() + &risk_label(self.action.is_deletion().then_some(Risk::Deletion));
+        let title = self.title() + &risk_label(self.risk_of_removal());
         self.differences.iter().fold(title, |text, difference| text + "\n    " + &on_one_line(&difference.text()))
     }
 

@@ -5,6 +5,11 @@ use std::collections::BTreeSet;
 /// The configs in which backups, restores and links store their progress.
 pub const MARKS: [&str; 3] = [client::links::MIRROR, client::UNFINISHED_RESTORE, client::LAST_COMPLETE_BACKUP];
 
+/// Returns whether the config `key` is a mark, or a throttle, which belongs to a running reassignment.
+pub fn is_set_by_ottla(key: &str) -> bool {
+    MARKS.contains(&key) || key.ends_with(".throttled.replicas")
+}
+
 /// Parses a whole number, also in the form `6.048e+08`, in which Helm writes large ones.
 pub fn whole_number(text: &str) -> Option<i64> {
     let text = text.trim();

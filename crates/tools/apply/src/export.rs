@@ -3,11 +3,11 @@
 mod entries;
 mod yaml;
 
-use admin::access::{acls, quotas};
-use client::{Admin, ConfigResource, ErrorCode, RequestError, ResourceType};
+use admin::access::quotas;
+use client::{Admin, ConfigResource, RequestError};
 use serde_json::Value;
 
-use crate::file::INTERNAL_TOPICS;
+use crate::listing;
 use crate::state::{ClusterState, read_configs};
 use entries::Entry;
 
@@ -51,7 +51,9 @@ impl Export {
     pub async fn read(&mut self, admin: &Admin, section: Section) -> Result<(), RequestError> {
         let mut state = ClusterState::default();
         let entries = match section {
-            Section::Topics => self.read_topics(admin, &mut state).await.map(|()| entries::topics(&state)),
+            Section::Topics => {
+                self.read_topics(admin, &mut state).await.map(|brokers| entries::topics(&state, brokers))
+            }
             Section::Users => state.read_users(admin).await.map(|()| entries::users(&state)),
             Section::Acls => state.read_acls(admin).await.map(|()| entries::acls(&state)),
             Section::Quotas => self.read_quotas(admin, &mut state).await.map(|()| entries::quotas(&state)),
@@ -76,25 +78,14 @@ impl Export {
         self.sections.iter().map(|(name, entries)| (*name, list(entries))).collect()
     }
 
-    async fn read_topics(&mut self, admin: &Admin, state: &mut ClusterState) -> Result<(), RequestError> {
-        let names = match all_names(admin, ConfigResource::Topic).await? {
-            Some(names) => names,
-            // A Metadata response leaves out the topics that the client may not describe, without a sign of that.
-            None => {
-                let on_cluster = acls::applying_to(ResourceType::Cluster, acls::CLUSTER_NAME);
-                if !matches!(acls::list(admin, &on_cluster).await, Ok(None)) {
-                    self.warnings.push(format!("topics that this user may not describe are missing; {FULL_LIST}"));
-                }
-                admin.list_topics().await?.into_iter().map(|topic| topic.name).collect()
-            }
-        };
-        let registry = admin.schema_registry_topic().await?;
+    /// Returns the number of brokers.
+    async fn read_topics(&mut self, admin: &Admin, state: &mut ClusterState) -> Result<usize, RequestError> {
+        let names = listing::topics(admin, &mut self.warnings).await?;
         let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
-        names.retain(|name| !INTERNAL_TOPICS.contains(name) && registry.as_deref() != Some(name));
         state.read_topics(admin, &names).await?;
         names.retain(|name| state.topics.contains_key(*name));
         state.add_topic_configs(read_configs(admin, ConfigResource::Topic, &names, |_, _| false).await?);
-        Ok(())
+        Ok(admin.describe_cluster().await?.brokers.len())
     }
 
     async fn read_quotas(&mut self, admin: &Admin, state: &mut ClusterState) -> Result<(), RequestError> {
@@ -111,31 +102,8 @@ impl Export {
     }
 
     async fn read_groups(&mut self, admin: &Admin, state: &mut ClusterState) -> Result<(), RequestError> {
-        let names = match all_names(admin, ConfigResource::Group).await? {
-            Some(names) => names,
-            None => {
-                self.warnings.push(format!("groups that `ottla group list` doesn't show are missing; {FULL_LIST}"));
-                admin.list_groups(&[], &[]).await?.into_iter().map(|group| group.group_id).collect()
-            }
-        };
-        let names: Vec<&str> = names.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
-        match read_configs(admin, ConfigResource::Group, &names, |_, _| false).await {
-            // Before Kafka 4, groups have no configs.
-            Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => {
-                self.warnings.push(format!("the broker describes no configs of groups: {error}"));
-            }
-            groups => state.groups = groups?,
-        }
+        state.read_unlisted_groups(admin, |_| true).await?;
+        self.warnings.append(&mut state.warnings);
         Ok(())
-    }
-}
-
-const FULL_LIST: &str = "the full list needs describe-configs on the cluster, and Ottla or Apache Kafka 4.1";
-
-/// Returns the names of all resources of a kind; `None` if the broker doesn't list them for this client.
-async fn all_names(admin: &Admin, kind: fn(String) -> ConfigResource) -> Result<Option<Vec<String>>, RequestError> {
-    match admin.list_config_resources(kind).await {
-        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => Ok(None),
-        names => names,
     }
 }

@@ -14,20 +14,20 @@ use config::text_encoding::{decode_with_comments, is_hash_comment};
 use record::topic_name::check_topic_name;
 
 use crate::config_values::{self, MARKS};
+use crate::listing::INTERNAL_TOPICS;
+use crate::ownership::{Claim, Kind};
 use crate::wanted::{FileError, Location, PasswordSource, Rule, Settings, Wanted, WantedTopic, WantedUser};
 use yaml::{Content, Node};
 
 /// The keys that name the clients of a quota, each with its type in the protocol, sorted by type.
 pub(crate) const OWNER_KEYS: [(&str, &str); 3] =
     [("client_id", quotas::CLIENT_ID), ("ip", quotas::IP), ("user", quotas::USER)];
-/// The topics whose partitions and configs the coordinators depend on.
-pub(crate) const INTERNAL_TOPICS: [&str; 3] = ["__consumer_offsets", "__share_group_state", "__transaction_state"];
 /// The largest number of ACLs in all files. An entry multiplies its resources by its operations.
 const ACLS_MAX: usize = 1_000_000;
 
 type EntryReader = fn(&mut Wanted, &Node) -> Result<(), FileError>;
-const SECTIONS: [(&str, EntryReader); 5] =
-    [("topics", topic), ("users", user), ("acls", acl), ("quotas", quota), ("groups", group)];
+const SECTIONS: [(&str, EntryReader); 6] =
+    [("owns", claim), ("topics", topic), ("users", user), ("acls", acl), ("quotas", quota), ("groups", group)];
 
 /// Adds the entries of the file at `path`, whose content is `bytes`, to `wanted`.
 ///
@@ -48,6 +48,26 @@ pub fn read(wanted: &mut Wanted, path: &Path, bytes: &[u8]) -> Result<(), FileEr
             entries.iter().try_for_each(|entry| read_entry(wanted, entry))?;
         }
     }
+    Ok(())
+}
+
+fn claim(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
+    entry.check_keys(&["topic", "group", "user", "cluster", "prefix"])?;
+    let mut claims = Vec::from_iter(entry.flag("cluster")?.then_some(Claim::Cluster));
+    let claim = if entry.flag("prefix")? { Claim::Prefix } else { Claim::Name };
+    for (key, kind) in [("topic", Kind::Topic), ("group", Kind::Group), ("user", Kind::User)] {
+        for node in entry.field(key).map(Node::one_or_many).unwrap_or_default() {
+            // Such a file would own nothing, and its check would always pass.
+            if name(node)?.ends_with('*') {
+                return Err(node.location.error("`*` is no wildcard here; use `prefix: true` or `cluster: true`"));
+            }
+            claims.push(claim(kind, name(node)?.to_owned()));
+        }
+    }
+    if claims.is_empty() {
+        return Err(entry.location.error("an entry of `owns` needs `topic`, `group`, `user` or `cluster: true`"));
+    }
+    wanted.owns.0.extend(claims.into_iter().map(|claim| (entry.location.clone(), claim)));
     Ok(())
 }
 

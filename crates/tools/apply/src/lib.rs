@@ -1,12 +1,14 @@
 //! Topics, users, ACLs, quotas and the configs of groups as YAML files: the work of `ottla apply` and `ottla export`.
 //!
-//! This crate changes only the resources that the YAML files list. It sends standard Kafka requests, so it works on
-//! Apache Kafka too. The crate `commands` reads the files and prints the results.
+//! This crate changes only the resources that the YAML files list or own. It sends standard Kafka requests, so it works
+//! on Apache Kafka too. The crate `commands` reads the files and prints the results.
 //!
 //! | module | holds |
 //! |---|---|
 //! | `file` | the format: from bytes to a `Wanted` |
 //! | `wanted` | what the files demand |
+//! | `ownership` | the names that the files own |
+//! | `drift` | what the cluster has beyond the files |
 //! | `state` | what the cluster has |
 //! | `plan` | the changes that lead from the one to the other, as a pure function |
 //! | `users` | the comparison of passwords, which needs requests |
@@ -19,9 +21,13 @@
 
 pub mod change;
 mod config_values;
+pub mod drift;
 pub mod execution;
 pub mod export;
 pub mod file;
+mod listing;
+mod location;
+mod ownership;
 pub mod plan;
 pub mod propagation;
 pub mod risk;

@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 
 use admin::access::{acls, users};
@@ -12,6 +13,7 @@ use record::topic_name::collision_form;
 
 use crate::change::{Action, Change, Difference};
 use crate::config_values::are_equal;
+use crate::drift::{self, Drift, Surplus};
 use crate::risk::Risk;
 use crate::state::{ClusterState, ConfigState, Configs, TopicState};
 use crate::wanted::{FileError, Location, Rule, Settings, Wanted, WantedTopic};
@@ -32,6 +34,8 @@ pub struct Plan {
     pub changes: Vec<Change>,
     /// The demands that no change can meet. A plan with a conflict must not be carried out.
     pub conflicts: Vec<FileError>,
+    /// The things that the cluster has beyond the files, and that no change removes.
+    pub drift: Vec<Drift>,
 }
 
 /// The treatment of the passwords of users who exist. A plan doesn't know whether a password differs.
@@ -43,19 +47,22 @@ pub enum ExistingPasswords {
 
 impl Plan {
     pub fn new(wanted: &Wanted, state: &ClusterState, passwords: ExistingPasswords) -> Plan {
-        let mut plan = Plan::default();
+        let (pruned, drift): (Vec<_>, _) = drift::find(wanted, state).into_iter().partition(Drift::is_pruned);
+        let (listed, wanted) = (wanted, &with_removals(wanted, pruned));
+        let mut plan = Plan { drift, ..Plan::default() };
         plan.compare_topics(wanted, state);
         plan.compare_groups(wanted, state);
         plan.compare_users(wanted, state, passwords);
         plan.compare_acls(wanted, state);
         plan.compare_quotas(wanted, state);
+        plan.changes.iter_mut().for_each(|change| change.is_pruning = removes_unlisted(&change.action, listed));
         // An entry with several operations has its mistake once.
         plan.conflicts.dedup();
         plan.changes.sort_by_key(|change| Phase::of(&change.action));
         plan
     }
 
-    /// Returns whether the cluster matches the files.
+    /// Returns whether the cluster has all that the files demand. It may have drift all the same.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty() && self.conflicts.is_empty()
     }
@@ -212,11 +219,50 @@ impl Plan {
     }
 
     fn add(&mut self, at: &Location, action: Action, differences: Vec<Difference>) {
-        self.changes.push(Change { location: at.clone(), action, differences });
+        self.changes.push(Change { location: at.clone(), action, differences, is_pruning: false });
     }
 
     fn refuse(&mut self, at: &Location, reason: impl ToString) {
         self.conflicts.push(at.error(reason));
+    }
+}
+
+/// Returns `wanted` as if it had an entry that removes each of `pruned`.
+fn with_removals(wanted: &Wanted, pruned: Vec<Drift>) -> Cow<'_, Wanted> {
+    let mut wanted = Cow::Borrowed(wanted);
+    for Drift { location, surplus, .. } in pruned {
+        let wanted = wanted.to_mut();
+        match surplus {
+            Surplus::TopicConfig(name, key) => {
+                let topic = wanted.topics.get_mut(&name).and_then(|(_, topic)| topic.as_mut());
+                topic.expect("only listed topics have drifted configs").configs.insert(key, None);
+            }
+            Surplus::GroupConfig(name, key) => {
+                wanted.groups.entry(name).or_insert((location, Settings::new())).1.insert(key, None);
+            }
+            Surplus::Limit(owner, key) => {
+                wanted.quotas.entry(owner).or_insert((location, Settings::new())).1.insert(key, None);
+            }
+            Surplus::Acl(acl) => drop(wanted.acls.insert(acl, (location, false))),
+            Surplus::Topic(_) | Surplus::User(_) => unreachable!("topics and users are never pruned"),
+        }
+    }
+    wanted
+}
+
+/// Returns whether `action` removes something of which the files themselves say nothing.
+fn removes_unlisted(action: &Action, listed: &Wanted) -> bool {
+    fn lacks_any<T>(settings: Option<&Settings<T>>, changed: &[(String, Option<T>)]) -> bool {
+        changed.iter().any(|(key, _)| settings.is_none_or(|settings| !settings.contains_key(key)))
+    }
+    match action {
+        Action::AlterTopic(name, changed) => {
+            lacks_any(listed.topics.get(name).and_then(|(_, topic)| Some(&topic.as_ref()?.configs)), changed)
+        }
+        Action::AlterGroup(name, changed) => lacks_any(listed.groups.get(name).map(|(_, settings)| settings), changed),
+        Action::AlterQuota(owner, changed) => lacks_any(listed.quotas.get(owner).map(|(_, limits)| limits), changed),
+        Action::DeleteAcl(acl) => !listed.acls.contains_key(acl),
+        _ => false,
     }
 }
 

@@ -11,16 +11,18 @@ pub enum Risk {
     MorePartitions,
     WeakerDurability,
     Lockout,
+    Prune,
 }
 
 impl Risk {
-    pub const ALL: [Risk; 6] = [
+    pub const ALL: [Risk; 7] = [
         Risk::Deletion,
         Risk::ShorterRetention,
         Risk::CleanupPolicy,
         Risk::MorePartitions,
         Risk::WeakerDurability,
         Risk::Lockout,
+        Risk::Prune,
     ];
 
     /// Returns the word for `--allow`.
@@ -32,6 +34,7 @@ impl Risk {
             Risk::MorePartitions => "more-partitions",
             Risk::WeakerDurability => "weaker-durability",
             Risk::Lockout => "lockout",
+            Risk::Prune => "prune",
         }
     }
 
@@ -43,6 +46,7 @@ impl Risk {
             Risk::MorePartitions => "new records of a key may go to another partition, and overtake older ones",
             Risk::WeakerDurability => "a failure may lose acknowledged records that would survive it now",
             Risk::Lockout => "you or the nodes may lose access to the cluster",
+            Risk::Prune => "ACLs, quotas or configs that the files own but don't list are removed",
         }
     }
 

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use admin::access::acls;
 use client::{Acl, AclFilter, Admin, ConfigOrigin, ConfigResource, ErrorCode, QuotaOwner, RequestError, TopicId};
 
+use crate::listing;
+use crate::ownership::Kind;
 use crate::wanted::{Settings, Wanted};
 
 /// The number of topics or groups in one request. Ottla describes at most 10,000 configs of groups at once.
@@ -21,6 +23,22 @@ pub struct ClusterState {
     pub(crate) acls: Option<BTreeSet<Acl>>,
     pub(crate) quotas: BTreeMap<QuotaOwner, BTreeMap<String, f64>>,
     pub(crate) groups: BTreeMap<String, Configs>,
+    /// The topics that the files don't list; none unless they own topics.
+    pub(crate) unlisted_topics: Vec<String>,
+    /// Those of the owned and unlisted users as whom nodes log in.
+    pub(crate) users_of_nodes: BTreeSet<String>,
+    pub(crate) linked: Linked,
+    /// The reasons why the cluster may have more than this.
+    pub warnings: Vec<String>,
+}
+
+/// The names for which links to other clusters decide.
+#[derive(Debug, Default)]
+pub(crate) struct Linked {
+    pub mirrors: BTreeSet<String>,
+    /// The mirrors of the links that copy ACLs.
+    pub with_acls: BTreeSet<String>,
+    pub groups: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -49,38 +67,117 @@ impl ConfigState {
 }
 
 impl ClusterState {
-    /// Reads the state of what `wanted` names, and so needs no permission for anything else.
+    /// Reads the state of what `wanted` names or owns, and so needs no permission for anything else.
     ///
     /// # Errors
     /// The broker refused or did not respond.
     pub async fn read(admin: &Admin, wanted: &Wanted) -> Result<ClusterState, RequestError> {
-        let mut state = ClusterState::default();
+        let (mut state, owns) = (ClusterState::default(), &wanted.owns);
         state.read_topics(admin, &wanted.topics.keys().map(String::as_str).collect::<Vec<_>>()).await?;
-        let settings = state.topics.keys().filter_map(|name| {
+        state.read_topic_configs(admin, wanted, false).await?;
+        let groups: Vec<&str> = wanted.groups.keys().map(String::as_str).collect();
+        state.groups = read_configs(admin, ConfigResource::Group, &groups, |_, _| true).await?;
+        if !wanted.users.is_empty() || owns.has_any(Kind::User) {
+            state.read_users(admin).await?;
+        }
+        if !wanted.acls.is_empty() || !owns.0.is_empty() {
+            state.read_acls(admin).await?;
+        }
+        if !wanted.quotas.is_empty() || owns.has_any(Kind::User) {
+            state.read_quotas(admin).await?;
+        }
+        if !owns.0.is_empty() {
+            state.read_owned(admin, wanted).await?;
+        }
+        Ok(state)
+    }
+
+    /// Also reads what may have been added to the things that `wanted` names but doesn't own.
+    ///
+    /// # Errors
+    /// The broker did not respond, or refused to describe a topic.
+    pub async fn read_additions(&mut self, admin: &Admin, wanted: &Wanted) -> Result<(), RequestError> {
+        self.read_topic_configs(admin, wanted, true).await?;
+        if wanted.owns.0.is_empty() {
+            // A file with only topics or groups needs no permission on the cluster.
+            match self.read_acls(admin).await {
+                Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => {
+                    self.warnings.push("added ACLs can't be seen without describe on the cluster".to_owned());
+                }
+                read => read.and(self.read_links(admin).await)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the configs of the listed topics: of all, or of those that have some in the files or are owned.
+    async fn read_topic_configs(&mut self, admin: &Admin, wanted: &Wanted, of_all: bool) -> Result<(), RequestError> {
+        let is_owned = |name: &str| wanted.owns.of(Kind::Topic, name).is_some();
+        let settings = self.topics.keys().filter_map(|name| {
             let (name, (_, topic)) = wanted.topics.get_key_value(name)?;
             Some((name.as_str(), &topic.as_ref()?.configs))
         });
-        let settings: BTreeMap<&str, &Settings<String>> = settings.filter(|(_, configs)| !configs.is_empty()).collect();
+        let settings: BTreeMap<&str, &Settings<String>> =
+            settings.filter(|(name, configs)| of_all || !configs.is_empty() || is_owned(name)).collect();
         let names: Vec<&str> = settings.keys().copied().collect();
         let is_named = |name: &str, key: &str| settings.get(name).is_some_and(|configs| configs.contains_key(key));
-        state.add_topic_configs(read_configs(admin, ConfigResource::Topic, &names, is_named).await?);
-        let unset = settings.values().copied().flatten().filter(|(_, value)| value.is_none());
-        let unset: BTreeSet<&str> = unset.map(|(key, _)| key.as_str()).collect();
+        self.add_topic_configs(read_configs(admin, ConfigResource::Topic, &names, is_named).await?);
+        let unset = settings.values().copied().flatten().filter(|(_, value)| value.is_none()).map(|(key, _)| key);
+        let owned = self.topics.iter().filter(|(name, _)| is_owned(name)).flat_map(|(_, topic)| topic.configs.keys());
+        let unset: BTreeSet<&str> = unset.chain(owned).map(String::as_str).collect();
         if let Some(any_topic) = names.first().filter(|_| !unset.is_empty()) {
-            state.topic_defaults = admin.describe_topic_defaults(any_topic, &Vec::from_iter(unset)).await?;
+            self.topic_defaults = admin.describe_topic_defaults(any_topic, &Vec::from_iter(unset)).await?;
         }
-        let groups: Vec<&str> = wanted.groups.keys().map(String::as_str).collect();
-        state.groups = read_configs(admin, ConfigResource::Group, &groups, |_, _| true).await?;
-        if !wanted.users.is_empty() {
-            state.read_users(admin).await?;
+        Ok(())
+    }
+
+    /// Reads the topics and groups that `wanted` owns but doesn't list, and what of all is the cluster's own.
+    async fn read_owned(&mut self, admin: &Admin, wanted: &Wanted) -> Result<(), RequestError> {
+        let owns = &wanted.owns;
+        if owns.has_any(Kind::Topic) {
+            self.unlisted_topics = listing::topics(admin, &mut self.warnings).await?;
+            self.unlisted_topics.retain(|name| !wanted.topics.contains_key(name));
+            self.unlisted_topics.sort_unstable();
         }
-        if !wanted.acls.is_empty() {
-            state.read_acls(admin).await?;
+        if owns.has_any(Kind::Group) {
+            self.read_unlisted_groups(admin, |name| owns.of(Kind::Group, name).is_some()).await?;
         }
-        if !wanted.quotas.is_empty() {
-            state.read_quotas(admin).await?;
+        let is_unlisted = |name: &&str| owns.of(Kind::User, name).is_some() && !wanted.users.contains_key(*name);
+        let unlisted: Vec<&str> = self.users.iter().map(String::as_str).filter(is_unlisted).collect();
+        self.users_of_nodes = admin.protected_scram_users(&unlisted).await?.into_iter().map(|(user, _)| user).collect();
+        self.read_links(admin).await
+    }
+
+    /// Adds the configs of the groups that `is_needed` accepts, unless they are known already.
+    pub(crate) async fn read_unlisted_groups(
+        &mut self,
+        admin: &Admin,
+        is_needed: impl Fn(&str) -> bool,
+    ) -> Result<(), RequestError> {
+        let names = listing::groups(admin, &mut self.warnings).await?;
+        let names = names.iter().map(String::as_str).filter(|name| is_needed(name) && !self.groups.contains_key(*name));
+        match read_configs(admin, ConfigResource::Group, &Vec::from_iter(names), |_, _| false).await {
+            // Before Kafka 4, groups have no configs.
+            Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => {
+                self.warnings.push(format!("the broker describes no configs of groups: {error}"));
+            }
+            groups => self.groups.extend(groups?),
         }
-        Ok(state)
+        Ok(())
+    }
+
+    async fn read_links(&mut self, admin: &Admin) -> Result<(), RequestError> {
+        let links = match admin.describe_links(None).await {
+            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Vec::new(),
+            links => links?,
+        };
+        for status in links {
+            let mirrors = || status.mirrors.iter().map(|mirror| mirror.mirror.name.to_string());
+            self.linked.mirrors.extend(mirrors());
+            self.linked.with_acls.extend(mirrors().filter(|_| status.link.settings.copies_acls));
+            self.linked.groups.extend(status.report.source_groups.iter().map(ToString::to_string));
+        }
+        Ok(())
     }
 
     /// Adds those of the topics `names` that exist, without their configs.

@@ -1,18 +1,20 @@
 //! The state that the files demand of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::{self, Display, Formatter};
-use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::path::PathBuf;
 
 use admin::access::names::{self, NameKind, Reach};
 use admin::access::{acls, quotas, users};
 use admin::invalid_input::InvalidInput;
 use client::{Acl, QuotaOwner};
 
+pub use crate::location::{FileError, Location};
+use crate::ownership::Ownership;
+
 /// The entries of all files, each with its location. A value of `None` or `false` demands a deletion.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Wanted {
+    pub(crate) owns: Ownership,
     pub(crate) topics: BTreeMap<String, (Location, Option<WantedTopic>)>,
     pub(crate) users: BTreeMap<String, (Location, Option<WantedUser>)>,
     pub(crate) acls: BTreeMap<Acl, (Location, bool)>,
@@ -23,7 +25,7 @@ pub struct Wanted {
 }
 
 /// The part of an entry with the names that a person can mistype.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rule {
     User(String),
     Acl(Acl),
@@ -68,14 +70,14 @@ impl Rule {
 /// Configs or limits by their keys. `None` unsets a key.
 pub(crate) type Settings<T> = BTreeMap<String, Option<T>>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct WantedTopic {
     pub partitions: Option<i32>,
     pub replication_factor: Option<i16>,
     pub configs: Settings<String>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct WantedUser {
     pub password: Option<PasswordSource>,
 }
@@ -85,31 +87,4 @@ pub(crate) struct WantedUser {
 pub enum PasswordSource {
     File(PathBuf),
     Variable(String),
-}
-
-/// A line of a file, counted from 1.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Location {
-    pub(crate) file: Rc<Path>,
-    pub(crate) line: usize,
-}
-
-impl Location {
-    pub(crate) fn error(&self, reason: impl ToString) -> FileError {
-        FileError { location: self.clone(), reason: reason.to_string() }
-    }
-}
-
-impl Display for Location {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.file.display(), self.line)
-    }
-}
-
-/// The reason why a line of a file is invalid, or can't be carried out.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{location}: {reason}")]
-pub struct FileError {
-    location: Location,
-    reason: String,
 }

@@ -6,7 +6,7 @@ use admin::access::{acls, quotas};
 use client::{Acl, Operation, Pattern, Permission, ResourceType};
 use serde_json::{Map, Value, json};
 
-use crate::config_values::MARKS;
+use crate::config_values::is_set_by_ottla;
 use crate::file::{OWNER_KEYS, resource_key};
 use crate::state::{ClusterState, Configs};
 use crate::wanted::Rule;
@@ -17,10 +17,15 @@ pub type Entry = Vec<(&'static str, Value)>;
 /// The largest number that tools which read numbers as floats, such as Helm and jq, leave as it is.
 const EXACT_MAX: u64 = 1 << 53;
 
-pub fn topics(state: &ClusterState) -> Vec<Entry> {
+/// Returns the topics of a cluster with this number of `brokers`.
+pub fn topics(state: &ClusterState, brokers: usize) -> Vec<Entry> {
     let entries = state.topics.iter().map(|(name, topic)| {
-        let sizes = [("partitions", json!(topic.partitions)), ("replication_factor", json!(topic.replication_factor))];
-        [("name", json!(name))].into_iter().chain(sizes).chain(configs(&topic.configs)).collect()
+        let mut entry = vec![("name", json!(name)), ("partitions", json!(topic.partitions))];
+        // A topic with all the replicas that a small cluster can give would get more in a larger one.
+        let is_chosen = topic.replication_factor >= 3 || (topic.replication_factor as usize) < brokers;
+        entry.extend(is_chosen.then_some(("replication_factor", json!(topic.replication_factor))));
+        entry.extend(configs(&topic.configs));
+        entry
     });
     entries.collect()
 }
@@ -75,8 +80,7 @@ fn marked(mut entry: Entry, rule: &Rule) -> Entry {
 
 /// Returns the field `configs`; `None` if it would be empty.
 fn configs(own: &Configs) -> Option<(&'static str, Value)> {
-    // The throttles belong to a running reassignment, and name this cluster's brokers.
-    let lasting = own.iter().filter(|(key, _)| !MARKS.contains(&key.as_str()) && !key.ends_with(".throttled.replicas"));
+    let lasting = own.iter().filter(|(key, _)| !is_set_by_ottla(key));
     let typed = |text: &str| integer(text).or_else(|| text.parse().ok().map(Value::Bool)).unwrap_or(json!(text));
     let values: Map<_, _> = lasting.filter_map(|(key, one)| Some((key.clone(), typed(one.value.as_ref()?)))).collect();
     (!values.is_empty()).then(|| ("configs", values.into()))

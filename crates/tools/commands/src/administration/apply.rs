@@ -31,7 +31,7 @@ use crate::output::OutputFormat;
 /// The time that a begun change gets after a signal. On Apache Kafka, one password takes several requests.
 const STOP_GRACE: Duration = Duration::from_secs(5);
 
-/// Change topics, users, ACLs, quotas and group configs to match YAML files; what they don't name stays
+/// Change topics, users, ACLs, quotas and group configs to match YAML files; what they neither name nor own stays
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -42,7 +42,8 @@ Examples:
   ottla apply cluster.yaml --check
 
 `ottla export` shows the format. In an entry, `delete: true` deletes a topic, user or ACL, and `unset: [KEY]` removes \
-a config or quota. A user has `password: {file: PATH}` or `password: {env: NAME}`.")]
+a config or quota. A user has `password: {file: PATH}` or `password: {env: NAME}`. With \
+`owns: [{topic: shop-, prefix: true}]`, the files are the whole truth about these topics.")]
 pub struct ApplyArgs {
     /// YAML or JSON files; `-` stands for stdin
     #[arg(value_name = "FILE", required = true)]
@@ -70,7 +71,11 @@ pub struct ApplyArgs {
 pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let wanted = inputs::read_files(&args.files)?;
     let client = connect.client().await?;
-    let state = ClusterState::read(&client.admin(), &wanted).await?;
+    let mut state = ClusterState::read(&client.admin(), &wanted).await?;
+    if args.check {
+        state.read_additions(&client.admin(), &wanted).await?;
+    }
+    report::warn(&state.warnings);
     let mut plan = args.plan(&wanted, &state);
     let read = |source: &_| if args.set_passwords { Ok(None) } else { inputs::read_if_reachable(source) };
     let findings = users::compare(&client.admin(), &wanted, &state, read).await?;
@@ -79,7 +84,7 @@ pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat
     // A closed pipe is a failure here: the exit code 0 would claim that the cluster matches.
     report::plan(&plan, output).map_err(|error| CommandError::failed(format!("cannot print the plan: {error}")))?;
     if plan.is_empty() {
-        return Ok(());
+        return if args.check && !plan.drift.is_empty() { drift(&plan) } else { Ok(()) };
     }
     let mut statuses = vec![Status::Planned; plan.changes.len()];
     let result = if args.check { drift(&plan) } else { args.carry_out(&wanted, &plan, &client, &mut statuses).await };
@@ -91,7 +96,10 @@ pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat
 impl ApplyArgs {
     fn plan(&self, wanted: &Wanted, state: &ClusterState) -> Plan {
         let passwords = if self.set_passwords { ExistingPasswords::Set } else { ExistingPasswords::Keep };
-        Plan::new(wanted, state, passwords)
+        let mut plan = Plan::new(wanted, state, passwords);
+        // Other files may have added the rest.
+        plan.drift.retain(|drift| self.check || drift.is_owned);
+        plan
     }
 
     async fn carry_out(

@@ -11,8 +11,9 @@ use serde_json::Value;
 
 use crate::output::OutputFormat;
 
-/// Prints the plan for people. Scripts get each change once, from [`result`].
+/// Prints the drift, and the plan for people. Scripts get each change once, from [`result`].
 pub fn plan(plan: &Plan, output: OutputFormat) -> io::Result<()> {
+    plan.drift.iter().try_for_each(|drift| output.line(&drift.text(), &drift.json()))?;
     match output.json {
         // The question on a terminal needs a plan to refer to.
         true if io::stdin().is_terminal() => {

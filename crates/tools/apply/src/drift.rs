@@ -1,0 +1,185 @@
+//! Finds what a cluster has beyond the files, within the names that they own or list.
+
+use std::collections::{BTreeSet, HashMap};
+
+use admin::access::{acls, quotas};
+use admin::escape::on_one_line;
+use client::{Acl, Operation, Pattern, QuotaOwner, ResourceType};
+use serde_json::{Value, json};
+
+use crate::config_values::is_set_by_ottla;
+use crate::ownership::Kind;
+use crate::state::{ClusterState, Configs, TopicState};
+use crate::wanted::{Location, Settings, Wanted, WantedTopic};
+
+/// Something that the cluster has and the files don't.
+#[derive(Debug, PartialEq)]
+pub struct Drift {
+    /// The entry that owns it, or else the one to which it was added.
+    pub location: Location,
+    /// `true` if a file owns it.
+    pub is_owned: bool,
+    pub(crate) surplus: Surplus,
+}
+
+/// A thing in a cluster. A config or a limit has the name of its holder, and its key.
+#[derive(Debug, PartialEq)]
+pub(crate) enum Surplus {
+    Topic(String),
+    User(String),
+    TopicConfig(String, String),
+    GroupConfig(String, String),
+    Acl(Acl),
+    Limit(QuotaOwner, String),
+}
+
+impl Drift {
+    /// Returns whether `ottla apply` removes it. A topic or a user goes only by `delete: true`.
+    pub(crate) fn is_pruned(&self) -> bool {
+        self.is_owned && !matches!(self.surplus, Surplus::Topic(_) | Surplus::User(_))
+    }
+
+    /// Returns one line for people.
+    pub fn text(&self) -> String {
+        let thing = match self.words() {
+            ("acl", name, _) => format!("the ACL `{name}`"),
+            ("quota", name, Some(key)) => format!("`{key}` of {name}"),
+            (kind, name, Some(key)) => format!("`{key}` of {kind} `{name}`"),
+            (kind, name, None) => format!("{kind} `{name}`"),
+        };
+        on_one_line(&format!("not in the files: {thing}")).into_owned()
+    }
+
+    /// Returns the line for scripts, which has the fields of a change.
+    pub fn json(&self) -> Value {
+        let (kind, name, key) = self.words();
+        let values = Vec::from_iter(key.map(|key| json!({ "key": key })));
+        let location = self.location.to_string();
+        json!({
+            "status": "drift", "action": "none", "kind": kind, "name": name, "location": location, "values": values,
+            "needs": [],
+        })
+    }
+
+    /// Returns the kind of the thing or of its holder, that one's name, and the key of a config or limit.
+    fn words(&self) -> (&'static str, String, Option<&str>) {
+        match &self.surplus {
+            Surplus::Topic(name) => ("topic", name.clone(), None),
+            Surplus::User(name) => ("user", name.clone(), None),
+            Surplus::TopicConfig(name, key) => ("topic", name.clone(), Some(key)),
+            Surplus::GroupConfig(name, key) => ("group", name.clone(), Some(key)),
+            Surplus::Acl(acl) => ("acl", acl.to_string(), None),
+            Surplus::Limit(owner, key) => ("quota", quotas::describe(owner), Some(key)),
+        }
+    }
+}
+
+/// Returns all drift that `state` shows.
+pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
+    let mut found = Vec::new();
+    let mut add = |owner: Option<&Location>, entry: Option<&Location>, surplus| {
+        let drift = |at: &Location| Drift { location: at.clone(), is_owned: owner.is_some(), surplus };
+        found.extend(owner.or(entry).map(drift));
+    };
+    let owns = &wanted.owns;
+    for name in state.unlisted_topics.iter().filter(|name| !state.linked.mirrors.contains(*name)) {
+        add(owns.of(Kind::Topic, name), None, Surplus::Topic(name.clone()));
+    }
+    for name in state.users.difference(&state.users_of_nodes).filter(|name| !wanted.users.contains_key(*name)) {
+        add(owns.of(Kind::User, name), None, Surplus::User(name.clone()));
+    }
+    for (name, present) in &state.topics {
+        let Some((entry, Some(topic))) = wanted.topics.get(name) else { continue };
+        for key in added_to_topic(topic, present) {
+            add(owns.of(Kind::Topic, name), Some(entry), Surplus::TopicConfig(name.clone(), key.clone()));
+        }
+    }
+    for (name, configs) in state.groups.iter().filter(|(name, _)| !state.linked.groups.contains(*name)) {
+        let (entry, settings) = wanted.groups.get(name).map(|(entry, settings)| (entry, settings)).unzip();
+        for key in added_keys(settings, configs) {
+            add(owns.of(Kind::Group, name), entry, Surplus::GroupConfig(name.clone(), key.clone()));
+        }
+    }
+    let (named, copied) = (NamedByAcls::new(wanted), copied_by_links(state));
+    for acl in state.acls.iter().flatten().filter(|acl| !wanted.acls.contains_key(*acl) && !copied.contains(acl)) {
+        add(owns.of_acl(acl), named.entry_for(acl), Surplus::Acl(acl.clone()));
+    }
+    for (owner, limits) in &state.quotas {
+        let (entry, settings) = wanted.quotas.get(owner).map(|(entry, settings)| (entry, settings)).unzip();
+        for key in limits.keys().filter(|key| settings.is_none_or(|settings| !settings.contains_key(*key))) {
+            add(owns.of_quota(owner), entry, Surplus::Limit(owner.clone(), key.clone()));
+        }
+    }
+    found
+}
+
+/// Returns the configs that somebody has set for a topic beyond its entry. A mirror has those of its source.
+fn added_to_topic<'s>(topic: &WantedTopic, present: &'s TopicState) -> Vec<&'s String> {
+    let value = |key: &str| present.configs.get(key).filter(|one| one.is_own()).and_then(|one| one.value.as_deref());
+    let is_mirror = value(client::links::MIRROR).is_some();
+    let is_automatic =
+        |key: &str| key == "min.insync.replicas" && value(key) == Some("2") && present.replication_factor >= 3;
+    let added = added_keys(Some(&topic.configs), &present.configs).into_iter();
+    added.filter(|key| !is_automatic(key) && !(is_mirror && client::links::follows_source(key))).collect()
+}
+
+fn added_keys<'s>(settings: Option<&Settings<String>>, configs: &'s Configs) -> Vec<&'s String> {
+    let is_listed = |key: &str| settings.is_some_and(|settings| settings.contains_key(key));
+    let added = configs.iter().filter(|(key, config)| config.is_own() && !is_listed(key) && !is_set_by_ottla(key));
+    added.map(|(key, _)| key).collect()
+}
+
+/// Returns the ACLs that a link may have copied: those for a mirror, and those of the same principals for groups and
+/// producers. Clients can't see who has created an ACL.
+fn copied_by_links(state: &ClusterState) -> BTreeSet<&Acl> {
+    let for_mirror = |acl: &&Acl| acl.resource_type == ResourceType::Topic && covers_any(acl, &state.linked.with_acls);
+    let principals: BTreeSet<&str> =
+        state.acls.iter().flatten().filter(for_mirror).map(|acl| &*acl.principal).collect();
+    let for_client = |acl: &Acl| {
+        matches!(acl.resource_type, ResourceType::Group | ResourceType::TransactionalId)
+            || acl.operation == Operation::IdempotentWrite
+    };
+    let all = state.acls.iter().flatten();
+    all.filter(|acl| for_mirror(acl) || (for_client(acl) && principals.contains(&*acl.principal))).collect()
+}
+
+fn covers_any(acl: &Acl, names: &BTreeSet<String>) -> bool {
+    let name = &*acl.resource_name;
+    match acl.pattern {
+        Pattern::Prefixed => names.range(name.to_owned()..).next().is_some_and(|first| first.starts_with(name)),
+        _ => names.contains(name) || (name == "*" && !names.is_empty()),
+    }
+}
+
+/// The names in the files to which an ACL can be added.
+struct NamedByAcls<'w> {
+    wanted: &'w Wanted,
+    topics: BTreeSet<String>,
+    groups: BTreeSet<String>,
+    /// The principals to whom the files give ACLs.
+    principals: HashMap<&'w str, &'w Location>,
+}
+
+impl<'w> NamedByAcls<'w> {
+    fn new(wanted: &'w Wanted) -> NamedByAcls<'w> {
+        let topics = wanted.topics.iter().filter(|(_, (_, topic))| topic.is_some()).map(|(name, _)| name.clone());
+        let granted = wanted.acls.iter().filter(|(_, (_, exists))| *exists);
+        let principals = granted.map(|(acl, (entry, _))| (&*acl.principal, entry)).collect();
+        NamedByAcls { wanted, topics: topics.collect(), groups: wanted.groups.keys().cloned().collect(), principals }
+    }
+
+    /// Returns the entry of the ACL's user, topic or group. A pattern that reaches further, such as an administrator's,
+    /// counts only for a principal of the files.
+    fn entry_for(&self, acl: &Acl) -> Option<&'w Location> {
+        let (wanted, name) = (self.wanted, &*acl.resource_name);
+        let user = acls::short_principal(&acl.principal).and_then(|user| wanted.users.get(user));
+        let of_user = user.filter(|(_, user)| user.is_some()).map(|(entry, _)| entry);
+        let (names, entry) = match acl.resource_type {
+            ResourceType::Topic => (&self.topics, wanted.topics.get(name).map(|(entry, _)| entry)),
+            ResourceType::Group => (&self.groups, wanted.groups.get(name).map(|(entry, _)| entry)),
+            _ => return of_user,
+        };
+        let entry = entry.filter(|_| acl.pattern == Pattern::Literal).or(self.principals.get(&*acl.principal).copied());
+        of_user.or(entry.filter(|_| covers_any(acl, names)))
+    }
+}
