@@ -26,8 +26,9 @@ const DOWNTIME_MS_MAX: u64 = 1000;
 /// The delay of a late response, far below the timeouts of clients.
 const LATE: Effect = Effect::Delay(Duration::from_millis(300));
 
-/// The faults that requests meet.
-const ON_REQUESTS: [(ApiKey, Effect); 24] = [
+/// The faults that requests meet. Lookups of offsets meet none: tests make their assertions with them, by calls that many
+/// clients don't retry.
+const ON_REQUESTS: [(ApiKey, Effect); 21] = [
     (ApiKey::PRODUCE, Effect::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
     (ApiKey::PRODUCE, Effect::Refuse(ErrorCode::KAFKA_STORAGE_ERROR)),
     (ApiKey::PRODUCE, Effect::LoseResponse),
@@ -35,19 +36,16 @@ const ON_REQUESTS: [(ApiKey, Effect); 24] = [
     (ApiKey::FETCH, Effect::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
     (ApiKey::FETCH, Effect::LoseResponse),
     (ApiKey::FETCH, LATE),
-    (ApiKey::LIST_OFFSETS, Effect::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
     (ApiKey::FIND_COORDINATOR, Effect::Refuse(ErrorCode::COORDINATOR_NOT_AVAILABLE)),
     (ApiKey::JOIN_GROUP, Effect::Refuse(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)),
     (ApiKey::HEARTBEAT, Effect::Refuse(ErrorCode::NOT_COORDINATOR)),
     (ApiKey::CONSUMER_GROUP_HEARTBEAT, Effect::Refuse(ErrorCode::NOT_COORDINATOR)),
-    (ApiKey::OFFSET_FETCH, Effect::Refuse(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)),
     (ApiKey::OFFSET_COMMIT, Effect::ExpireMember),
     (ApiKey::OFFSET_COMMIT, Effect::Refuse(ErrorCode::NOT_COORDINATOR)),
     (ApiKey::OFFSET_COMMIT, Effect::LoseResponse),
     (ApiKey::SHARE_ACKNOWLEDGE, Effect::LoseResponse),
     (ApiKey::INIT_PRODUCER_ID, Effect::Refuse(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)),
     (ApiKey::ADD_PARTITIONS_TO_TXN, Effect::Refuse(ErrorCode::CONCURRENT_TRANSACTIONS)),
-    (ApiKey::ADD_OFFSETS_TO_TXN, Effect::Refuse(ErrorCode::CONCURRENT_TRANSACTIONS)),
     (ApiKey::TXN_OFFSET_COMMIT, Effect::ExpireMember),
     (ApiKey::TXN_OFFSET_COMMIT, Effect::Refuse(ErrorCode::NOT_COORDINATOR)),
     (ApiKey::END_TXN, Effect::Refuse(ErrorCode::NOT_COORDINATOR)),
@@ -113,9 +111,11 @@ impl Chaos {
 
     async fn restart_node(&self, choice: u64) -> Result<(), FaultError> {
         if self.injector.node_count() >= NODES_FOR_FAILOVER {
-            self.make(Operation::StopNode(self.node(choice))).await?;
+            // The first node has the only console and schema registry.
+            let node = self.node(1 + choice % (self.injector.node_count() as u64 - 1));
+            self.make(Operation::StopNode(node)).await?;
             sleep(Duration::from_millis((choice >> 32) % DOWNTIME_MS_MAX)).await;
-            self.make(Operation::StartNode(self.node(choice))).await?;
+            self.make(Operation::StartNode(node)).await?;
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use client::Client;
+use client::{BrokerId, Client};
 use net::relay::RelayListener;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
@@ -41,18 +41,34 @@ impl FaultInjector {
             connections: nodes.iter().map(|_| Mutex::default()).collect(),
         });
         for (index, node) in nodes.into_iter().enumerate() {
-            tokio::spawn(Arc::clone(&injector).accept(index, node));
+            tokio::spawn(Arc::clone(&injector).listen(index, node));
         }
         injector
     }
 
-    async fn accept(self: Arc<Self>, index: usize, node: ProxiedNode) {
+    /// Listens for the clients of a node while it runs. Some clients try another node only if a connection is refused.
+    async fn listen(self: Arc<Self>, index: usize, ProxiedNode { mut proxy, address }: ProxiedNode) {
+        let (node, public) = (BrokerId(index as i32 + 1), proxy.address);
         loop {
-            let (client, injector) = (node.proxy.accept().await, Arc::clone(&self));
+            tokio::select! {
+                () = self.accept(index, proxy, address) => {}
+                () = self.operator.until_absent(node, true) => {}
+            }
+            self.operator.until_absent(node, false).await;
+            proxy = match RelayListener::bind(public) {
+                Ok(proxy) => proxy,
+                Err(error) => return tracing::error!("node {node} takes no clients: {error}"),
+            };
+        }
+    }
+
+    async fn accept(self: &Arc<Self>, index: usize, proxy: RelayListener, node: SocketAddr) {
+        loop {
+            let (client, injector) = (proxy.accept().await, Arc::clone(self));
             let mut connections = self.connections[index].lock();
             while connections.try_join_next().is_some() {}
             connections.spawn(async move {
-                if let Err(error) = proxy::relay(client, node.address, &injector.ledger, &injector.operator).await {
+                if let Err(error) = proxy::relay(client, node, &injector.ledger, &injector.operator).await {
                     tracing::debug!(%error, "a connection through the proxy has failed");
                 }
             });

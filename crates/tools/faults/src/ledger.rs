@@ -1,9 +1,11 @@
 //! [`Ledger`]: the faults that wait for requests, and how often each fault was met.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use record::Uuid;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 use wire::ApiKey;
 
 use crate::fault::{Effect, Fault, RequestFault, Selector};
@@ -42,14 +44,19 @@ pub struct Ledger {
     /// The ids of topics as clients have learned them, since newer requests have no names.
     topic_ids: HashMap<String, Uuid>,
     witness: Option<Witness>,
+    cleared: watch::Sender<()>,
 }
 
 /// The fault that one request has met.
 pub enum Met {
     /// The request, or a part of it, gets an error.
     Refusal(Refusal),
-    /// Any other effect.
-    Other(Effect),
+    /// The response is held back for this time, or until the receiver learns that the faults are cleared.
+    Delay(Duration, watch::Receiver<()>),
+    /// The connection closes in place of the response.
+    LostResponse,
+    /// The member shall be removed first. Has the words for [`Ledger::tell`], in case that succeeds.
+    Expiry(String),
 }
 
 impl Ledger {
@@ -60,7 +67,7 @@ impl Ledger {
         let (count, met) = match fault {
             Fault::OnRequests(fault) => (self.waiting.entry(id).or_insert(fault).count, 0),
             Fault::Now(_) => {
-                self.witness.iter().for_each(|witness| witness(&description));
+                self.tell(&description);
                 (1, 1)
             }
         };
@@ -76,21 +83,26 @@ impl Ledger {
         if report.met == report.count {
             self.waiting.remove(&id);
         }
+        let selector = std::mem::take(&mut fault.selector);
+        let topic = selector.topic.clone().or_else(|| self.name_of(*subjects?.topics.first()?));
+        let group = selector.group.clone().or_else(|| Some((*subjects?.groups.first()?).to_owned()));
+        (fault.count, fault.selector) = (1, Selector { api: Some(api), topic, group, ..Selector::default() });
         let met = match fault.effect {
             Effect::Refuse(code) => {
-                let topic = fault.selector.topic.clone().map(|name| (self.topic_ids.get(&name).copied(), name));
-                Met::Refusal(Refusal { code, topic, group: fault.selector.group.clone() })
+                let topic = selector.topic.map(|name| (self.topic_ids.get(&name).copied(), name));
+                Met::Refusal(Refusal { code, topic, group: selector.group })
             }
-            effect => Met::Other(effect),
+            Effect::Delay(delay) => Met::Delay(delay, self.cleared.subscribe()),
+            Effect::LoseResponse => Met::LostResponse,
+            Effect::ExpireMember => return Some(Met::Expiry(fault.to_string())),
         };
-        if let Some(witness) = &self.witness {
-            let topic = subjects.and_then(|subjects| self.name_of(*subjects.topics.first()?));
-            let group = subjects.and_then(|subjects| Some((*subjects.groups.first()?).to_owned()));
-            let (topic, group) = (fault.selector.topic.or(topic), fault.selector.group.or(group));
-            (fault.count, fault.selector) = (1, Selector { api: Some(api), topic, group, ..Selector::default() });
-            witness(&fault.to_string());
-        }
+        self.tell(&fault.to_string());
         Some(met)
+    }
+
+    /// Tells the witness of a fault that has happened.
+    pub fn tell(&self, fault: &str) {
+        self.witness.iter().for_each(|witness| witness(fault));
     }
 
     fn fits(&self, fault: &RequestFault, api: ApiKey, subjects: Option<&Subjects<'_>>) -> bool {
@@ -151,9 +163,10 @@ impl Ledger {
         FaultList { faults: self.reports.values().cloned().collect() }
     }
 
-    /// Forgets all faults, and returns their last reports.
+    /// Forgets all faults, ends the delays, and returns their last reports.
     pub fn clear(&mut self) -> FaultList {
         self.waiting.clear();
+        self.cleared.send_replace(());
         FaultList { faults: std::mem::take(&mut self.reports).into_values().collect() }
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use client::{Address, Admin, BrokerId, MemberToRemove, Partition, StopBlocker, TopicPartition};
-use tokio::sync::{Mutex, mpsc, oneshot};
+use client::{Address, Admin, BrokerId, MemberToRemove, Partition, StopBlocker, Topic, TopicPartition};
+use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
 
 use crate::error::FaultError;
@@ -43,12 +43,19 @@ pub struct Operator {
     orders: mpsc::Sender<NodeOrder>,
     /// Only one node is stopped at a time: with two, the start of one could wait for the other.
     stopped: Mutex<Option<BrokerId>>,
+    /// The node at whose address nobody shall listen.
+    absent: watch::Sender<Option<BrokerId>>,
 }
 
 impl Operator {
     /// Creates the operator of the cluster with these `nodes`, whose owner gets `orders`.
     pub fn new(admin: Admin, nodes: Vec<Address>, orders: mpsc::Sender<NodeOrder>) -> Operator {
-        Operator { admin, nodes, orders, stopped: Mutex::new(None) }
+        Operator { admin, nodes, orders, stopped: Mutex::new(None), absent: watch::Sender::default() }
+    }
+
+    /// Waits until `node` begins to stop, or with `is_absent` false, until it begins to start.
+    pub async fn until_absent(&self, node: BrokerId, is_absent: bool) {
+        let _ = self.absent.subscribe().wait_for(|absent| (*absent == Some(node)) == is_absent).await;
     }
 
     /// Returns the client with which the operator works.
@@ -70,19 +77,24 @@ impl Operator {
         if let Some(other) = *stopped {
             return Err(FaultError::Impossible(format!("node {other} is stopped, and only one can be at a time")));
         }
+        self.until_recovered(node).await?;
+        self.order(node, NodeChange::Stop).await?;
+        *stopped = Some(node);
+        Ok(())
+    }
+
+    /// Waits until the cluster can do without `node`, as far as it ever can.
+    async fn until_recovered(&self, node: BrokerId) -> Result<(), FaultError> {
         // A new cluster makes its nodes controllers one after the other.
         let passes = |blocker: &StopBlocker| match blocker {
             StopBlocker::TooFewControllers(_) => self.nodes.len() >= NODES_FOR_FAILOVER,
             other => !other.is_permanent(),
         };
         let is_ready = async || self.admin.stop_blockers(Some(node)).await.is_ok_and(|all| !all.iter().any(passes));
-        until("the cluster has not recovered from the last fault", is_ready).await?;
-        self.order(node, NodeChange::Stop).await?;
-        *stopped = Some(node);
-        Ok(())
+        until("the cluster has not recovered from the last fault", is_ready).await
     }
 
-    /// Starts the stopped node, which must be `expected` if that is given.
+    /// Starts the stopped node, which must be `expected` if that is given, and waits until it is in sync.
     pub async fn start_node(&self, expected: Option<BrokerId>) -> Result<(), FaultError> {
         let mut stopped = self.stopped.lock().await;
         if let Some(node) = expected.filter(|node| *stopped != Some(*node)) {
@@ -92,11 +104,18 @@ impl Operator {
         if let Some(node) = *stopped {
             self.order(node, NodeChange::Start).await?;
             *stopped = None;
+            self.until_recovered(node).await?;
+            let has_joined = |one: &Partition| one.isr.contains(&node) || !one.replicas.contains(&node);
+            let is_in_sync = |topics: Vec<Topic>| topics.iter().flat_map(|topic| &topic.partitions).all(has_joined);
+            for view in self.nodes.iter().map(|address| self.admin.at(address)) {
+                until("the node is not in sync", async || view.list_topics().await.is_ok_and(is_in_sync)).await?;
+            }
         }
         Ok(())
     }
 
     async fn order(&self, node: BrokerId, change: NodeChange) -> Result<(), FaultError> {
+        self.absent.send_replace((change == NodeChange::Stop).then_some(node));
         let (done, outcome) = oneshot::channel();
         // If nobody takes the order, `done` is dropped with it.
         let _ = self.orders.send(NodeOrder { node, change, done }).await;
@@ -131,10 +150,10 @@ impl Operator {
 
     /// Removes the first member of `group`, which makes the group rebalance. The member joins again.
     pub async fn rebalance(&self, group: &str) -> Result<(), FaultError> {
-        let described = self.admin.describe_groups(&[group]).await?.into_iter().next();
-        let members = described.map(|(_, group)| group).transpose()?.map(|group| group.members).unwrap_or_default();
-        let member = members.into_iter().next();
-        let member = member.ok_or_else(|| FaultError::Impossible(format!("group `{group}` has no members")))?;
+        let described = self.admin.describe_groups(&[group]).await?.into_iter().filter_map(|(_, group)| group.ok());
+        let member = described.flat_map(|group| group.members).next();
+        let member =
+            member.ok_or_else(|| FaultError::Impossible(format!("`{group}` is no consumer group with members")))?;
         self.remove_member(group, member.member_id).await
     }
 

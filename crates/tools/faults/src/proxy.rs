@@ -3,36 +3,40 @@
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use net::relay::{FrameStream, FrameWriter, FramedConnection, SIZE_LEN};
 use parking_lot::Mutex;
-use wire::ApiKey;
 use wire::messages::metadata::MetadataResponse;
+use wire::{ApiKey, RequestHeader};
 
-use crate::fault::Effect;
 use crate::ledger::{Ledger, Met};
 use crate::operations::Operator;
-use crate::requests::{self, Refusal};
+use crate::requests::{self, Refusal, Subjects};
 
 /// The size of the largest request. It lies below the size that the first bytes of TLS or HTTP would mean.
 const REQUEST_BYTES_MAX: usize = 256 << 20;
-
-/// The fate of the response to a request.
-enum Treatment {
-    /// The response gets an error. Has the frame of the client's request.
-    Refuse(Refusal, Vec<u8>),
-    Delay(Duration),
-    Lose,
-    Pass,
-}
 
 /// A request whose response needs a look.
 struct Awaited {
     api: ApiKey,
     version: i16,
     correlation_id: i32,
-    treatment: Treatment,
+    met: Option<Met>,
+    /// The frame of the client's request if it is refused; otherwise empty.
+    request: Vec<u8>,
+}
+
+/// The work that comes before a request goes to the node.
+enum Preparation {
+    None,
+    /// The node gets this frame in its place.
+    Substitute(Vec<u8>),
+    /// The member is removed from the group, and the witness told of `fault`.
+    Expire {
+        group: String,
+        member: String,
+        fault: String,
+    },
 }
 
 /// The state of one connection.
@@ -65,43 +69,47 @@ pub async fn relay(
 
 impl Relay<'_> {
     async fn pass_requests(&self, mut client: FrameStream, mut node: FrameWriter) -> io::Result<()> {
-        while let Some(frame) = client.next(REQUEST_BYTES_MAX).await? {
-            let (substitute, expiring) = self.inspect(&frame);
-            if let Some((group, member)) = expiring {
-                // The member may be gone already.
-                let _ = self.operator.remove_member(&group, member).await;
+        while let Some(mut frame) = client.next(REQUEST_BYTES_MAX).await? {
+            match self.inspect(&frame) {
+                Preparation::None => {}
+                Preparation::Substitute(substitute) => frame = substitute,
+                // The member may be gone already, or be of a kind of group that can't remove one.
+                Preparation::Expire { group, member, fault } => {
+                    if self.operator.remove_member(&group, member).await.is_ok() {
+                        self.ledger.lock().tell(&fault);
+                    }
+                }
             }
-            node.send(substitute.as_ref().unwrap_or(&frame)).await?;
+            node.send(&frame).await?;
         }
         Ok(())
     }
 
-    /// Lets a request meet a fault. Returns the frame that the node gets in its place, and the group and the member
-    /// whose session shall end first.
-    fn inspect(&self, frame: &[u8]) -> (Option<Vec<u8>>, Option<(String, String)>) {
+    /// Lets a request meet a fault.
+    fn inspect(&self, frame: &[u8]) -> Preparation {
         // The tokens of an old login have no header, and the node knows how to refuse all else.
-        let Ok((header, body)) = wire::decode_request_header(&frame[SIZE_LEN..]) else { return (None, None) };
-        let (api, mut ledger) = (ApiKey(header.api_key), self.ledger.lock());
-        let request = ledger.has_waiting().then(|| requests::decode(header, body)).flatten();
-        let subjects = request.as_ref().map(|request| request.subjects());
-        let (mut substitute, mut expiring) = (None, None);
-        let treatment = match ledger.meet(api, subjects.as_ref()) {
-            Some(Met::Refusal(refusal)) => {
-                substitute = request.map(|request| request.substitute(&refusal));
-                Treatment::Refuse(refusal, frame.to_vec())
+        let Ok((header, body)) = wire::decode_request_header(&frame[SIZE_LEN..]) else { return Preparation::None };
+        let (api, mut ledger, mut awaited) = (ApiKey(header.api_key), self.ledger.lock(), self.awaited.lock());
+        // The client will never see the response, so the faults wait for its next attempt.
+        if awaited.back().is_some_and(|last| matches!(last.met, Some(Met::LostResponse))) {
+            return Preparation::None;
+        }
+        let known = ledger.has_waiting().then(|| requests::decode(header, body)).flatten();
+        let subjects = known.as_ref().map(|request| request.subjects());
+        let met = ledger.meet(api, subjects.as_ref());
+        let preparation = match (&met, known.zip(subjects)) {
+            (Some(Met::Refusal(refusal)), Some((known, _))) => Preparation::Substitute(known.substitute(refusal)),
+            (Some(Met::Expiry(fault)), Some((_, Subjects { groups, member, .. }))) => {
+                Preparation::Expire { group: groups.concat(), member: member.to_owned(), fault: fault.clone() }
             }
-            Some(Met::Other(Effect::Delay(delay))) => Treatment::Delay(delay),
-            Some(Met::Other(Effect::LoseResponse)) => Treatment::Lose,
-            Some(Met::Other(_)) => {
-                expiring = subjects.map(|subjects| (subjects.groups.concat(), subjects.member.to_owned()));
-                Treatment::Pass
-            }
-            None if api == ApiKey::METADATA => Treatment::Pass,
-            None => return (None, None),
+            _ => Preparation::None,
         };
-        let (version, correlation_id) = (header.api_version, header.correlation_id);
-        self.awaited.lock().push_back(Awaited { api, version, correlation_id, treatment });
-        (substitute, expiring)
+        if met.is_some() || api == ApiKey::METADATA {
+            let request = if matches!(met, Some(Met::Refusal(_))) { frame.to_vec() } else { Vec::new() };
+            let RequestHeader { api_version: version, correlation_id, .. } = header;
+            awaited.push_back(Awaited { api, version, correlation_id, met, request });
+        }
+        preparation
     }
 
     async fn pass_responses(&self, mut node: FrameStream, mut client: FrameWriter) -> io::Result<()> {
@@ -109,17 +117,17 @@ impl Relay<'_> {
             let is_answered =
                 |awaited: &mut Awaited| frame[SIZE_LEN..].starts_with(&awaited.correlation_id.to_be_bytes());
             let awaited = self.awaited.lock().pop_front_if(is_answered);
-            if let Some(Awaited { api, version, treatment, .. }) = awaited {
+            if let Some(Awaited { api, version, met, request, .. }) = awaited {
                 if api == ApiKey::METADATA {
                     self.learn_topics(&frame[SIZE_LEN..], version).map_err(io::Error::other)?;
                 }
-                match treatment {
-                    Treatment::Refuse(refusal, request) => {
-                        frame = refused(&request, &refusal, &frame).map_err(io::Error::other)?;
+                match met {
+                    Some(Met::Refusal(refusal)) => {
+                        frame = refused(&request, &refusal, &frame).map_err(io::Error::other)?
                     }
-                    Treatment::Delay(delay) => tokio::time::sleep(delay).await,
-                    Treatment::Lose => return Ok(()),
-                    Treatment::Pass => {}
+                    Some(Met::Delay(delay, mut cleared)) => _ = tokio::time::timeout(delay, cleared.changed()).await,
+                    Some(Met::LostResponse) => return Ok(()),
+                    Some(Met::Expiry(_)) | None => {}
                 }
             }
             client.send(&frame).await?;

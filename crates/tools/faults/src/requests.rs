@@ -189,7 +189,6 @@ kinds![
     txn_offset_commit::TxnOffsetCommitRequest<'_>,
     consumer_group_heartbeat::ConsumerGroupHeartbeatRequest<'_>,
     share_group_heartbeat::ShareGroupHeartbeatRequest<'_>,
-    share_fetch::ShareFetchRequest<'_>,
     share_acknowledge::ShareAcknowledgeRequest<'_>,
 ];
 

@@ -11,7 +11,7 @@ use crate::foreign_clients::session::{installed, source};
 
 const TOPICS: &str = r#"{"topic": "numbers", "partitions": 3} {"topic": "copies", "partitions": 3}"#;
 /// The seed with which the guide's consumer fails.
-const GUIDE_SEED: u64 = 9;
+const GUIDE_SEED: u64 = 2;
 /// Lets a member of the newer protocol learn soon that it is removed.
 const OPTIONS: &str = "--seed seed.json --set group.consumer.min.heartbeat.interval.ms=300 \
                        --set group.consumer.heartbeat.interval.ms=300";

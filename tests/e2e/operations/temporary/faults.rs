@@ -76,6 +76,49 @@ fn leaders_move_and_each_node_stops_and_returns_with_its_ports() {
 }
 
 #[test]
+fn a_stopped_node_refuses_connections_and_can_lead_as_soon_as_it_is_back() {
+    let script = "
+        first=${OTTLA_BOOTSTRAP%%,*}
+        ottla fault stop-node 1 > /dev/null
+        (: < /dev/tcp/${first/://}) 2>&1 | grep -o -m 1 'Connection refused' || true
+        ottla fault start-node 1 > /dev/null
+        ottla topic describe orders --bootstrap $first --json | jq '.partitions[0].isr | length'";
+    let output = Workplace::with_seed(SEED).script("--faults --nodes 3 --seed seed.json", script);
+    assert_eq!(output, "Connection refused\n3\n");
+}
+
+#[test]
+fn clear_ends_a_delay() {
+    let script = "
+        ottla fault delay 1h --request Produce > /dev/null
+        echo late | timeout 25 ottla produce notes & producer=$!
+        ottla consume notes --follow --max 1
+        ottla fault clear > /dev/null
+        wait $producer";
+    assert_eq!(Workplace::with_seed(SEED).script("--faults --seed seed.json", script), "late\n");
+}
+
+#[test]
+fn a_refused_request_for_metadata_creates_no_topic() {
+    let script = "
+        ottla fault error TOPIC_AUTHORIZATION_FAILED --request Metadata --topic secret --count 100 > /dev/null
+        echo x | ottla produce secret 2> /dev/null || ottla topic list --json";
+    assert_eq!(Workplace::with_seed("").script("--faults", script), "");
+}
+
+#[test]
+fn a_refused_acknowledgement_leaves_the_record_in_the_queue() {
+    let script = "
+        ottla group reset workers --type share --topic orders --to-earliest --execute > /dev/null
+        ottla fault error INVALID_RECORD_STATE --request ShareAcknowledge --topic orders > /dev/null
+        ottla consume orders --queue workers --max 1 2>&1 | grep -o -m 1 INVALID_RECORD_STATE || true
+        ottla consume orders --queue workers --max 1 --follow
+        ottla fault list --json | jq .met";
+    let output = Workplace::with_seed(SEED).script("--faults --seed seed.json", script);
+    assert!(output.ends_with("first\n1\n"), "{output}");
+}
+
+#[test]
 fn a_single_node_keeps_its_records_and_clear_starts_it() {
     let script = "ottla fault stop-node 1; ottla fault clear > /dev/null; ottla consume orders";
     let output = Workplace::with_seed(SEED).script("--faults --login --seed seed.json", script);

@@ -9,18 +9,24 @@ use net::relay::{RelayListener, ReservedPort};
 
 use super::node::on_this_machine;
 
-/// The ports of a node's two listeners, which stay its own while it is stopped.
+/// The ports of a node's two listeners and of its proxy, which stay its own while it is stopped.
 pub struct ProxiedPorts {
     for_nodes: ReservedPort,
     for_proxy: ReservedPort,
+    for_clients: ReservedPort,
 }
 
 impl ProxiedPorts {
     /// Opens a proxy on the address of `options`, and changes them so that the node advertises it to clients.
     pub fn open(options: &mut ServeOptions) -> io::Result<(ProxiedPorts, ProxiedNode)> {
         let listen = options.listen.take().expect("a temporary node has an address");
-        let proxy = RelayListener::bind(listen.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?)?;
-        let ports = ProxiedPorts { for_nodes: ReservedPort::new()?, for_proxy: ReservedPort::new()? };
+        let mut public = listen.to_socket_addrs()?.next().ok_or(io::ErrorKind::AddrNotAvailable)?;
+        let reserve = ReservedPort::new;
+        let ports = ProxiedPorts { for_nodes: reserve()?, for_proxy: reserve()?, for_clients: reserve()? };
+        if public.port() == 0 {
+            public.set_port(ports.for_clients.address.port());
+        }
+        let proxy = RelayListener::bind(public)?;
         let settings = [
             ("listeners", format!("NODES://{},PLAINTEXT://{}", ports.for_nodes.address, ports.for_proxy.address)),
             ("advertised.listeners", format!("PLAINTEXT://{}", on_this_machine(proxy.address))),

@@ -100,8 +100,12 @@ impl Seed {
         for (name, created) in admin.create_topics(&topics).await? {
             let Some(topic) = self.topics.get(&name) else { continue };
             match created {
-                // A file of `--apply` has described it.
-                Err(refusal) if refusal.code == ErrorCode::TOPIC_ALREADY_EXISTS && !topic.is_described => {}
+                Err(refusal) if refusal.code == ErrorCode::TOPIC_ALREADY_EXISTS => {
+                    if topic.is_described {
+                        let reason = format!("a file of --apply describes the topic `{name}` too; remove this line");
+                        return Err(error_in(&self.file, topic.line, reason));
+                    }
+                }
                 created => created.map_err(|refusal| error_in(&self.file, topic.line, refusal))?,
             }
         }

@@ -1,4 +1,4 @@
-//! Errors for the requests that commit offsets, and that add partitions to a transaction.
+//! Errors for the requests that commit offsets, acknowledge records, and add partitions to a transaction.
 
 use wire::ErrorCode;
 use wire::messages::add_partitions_to_txn::{
@@ -7,6 +7,9 @@ use wire::messages::add_partitions_to_txn::{
 };
 use wire::messages::offset_commit::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
+use wire::messages::share_acknowledge::{
+    PartitionData, ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareAcknowledgeTopicResponse,
 };
 use wire::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitResponse, TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
@@ -77,5 +80,33 @@ impl<'a> Refusable<'a> for AddPartitionsToTxnRequest<'a> {
             AddPartitionsToTxnTopicResult { name: topic.name, results_by_partition }
         };
         response.results_by_topic_v3_and_below = self.v3_and_below_topics.iter().map(refused).collect();
+    }
+}
+
+impl<'a> Refusable<'a> for ShareAcknowledgeRequest<'a> {
+    type Response = ShareAcknowledgeResponse<'a>;
+    const NAMES_TOPICS: bool = true;
+    const NAMES_GROUPS: bool = true;
+
+    fn subjects(&self) -> Subjects<'a> {
+        let topics = self.topics.iter().map(|topic| TopicName("", topic.topic_id));
+        Subjects { groups: Vec::from_iter(self.group_id), ..Subjects::of_topics(topics) }
+    }
+
+    /// The node gets even a request without topics, because the client counts it in its share session.
+    fn rest(&self, refusal: &Refusal) -> Option<Self> {
+        let others = self.topics.iter().filter(|topic| !refusal.covers(TopicName("", topic.topic_id)));
+        Some(ShareAcknowledgeRequest { topics: others.collect(), ..self.clone() })
+    }
+
+    fn refuse(&self, refusal: &Refusal, response: &mut ShareAcknowledgeResponse<'a>) {
+        let refused =
+            |partition_index| PartitionData { partition_index, error_code: refusal.code, ..Default::default() };
+        let topics = self.topics.iter().filter(|topic| refusal.covers(TopicName("", topic.topic_id)));
+        let topics = topics.map(|topic| ShareAcknowledgeTopicResponse {
+            topic_id: topic.topic_id,
+            partitions: topic.partitions.iter().map(|partition| refused(partition.partition_index)).collect(),
+        });
+        response.responses = response.responses.iter().chain(topics).collect();
     }
 }

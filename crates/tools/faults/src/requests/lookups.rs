@@ -45,7 +45,7 @@ impl<'a> Refusable<'a> for MetadataRequest<'a> {
     }
 
     fn rest(&self, _: &Refusal) -> Option<Self> {
-        Some(self.clone())
+        Some(MetadataRequest { allow_auto_topic_creation: false, ..self.clone() })
     }
 
     fn refuse(&self, refusal: &Refusal, response: &mut MetadataResponse<'a>) {

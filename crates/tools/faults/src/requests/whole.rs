@@ -7,8 +7,6 @@ use wire::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use wire::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use wire::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
-use wire::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
-use wire::messages::share_fetch::{ShareFetchRequest, ShareFetchResponse};
 use wire::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use wire::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
@@ -23,7 +21,7 @@ macro_rules! whole {
             const NAMES_GROUPS: bool = !stringify!($($group)?).is_empty();
 
             fn subjects(&self) -> Subjects<'a> {
-                Subjects::of_groups(None$(.or(self.$group.into()))?)
+                Subjects::of_groups([$(self.$group)?])
             }
 
             fn rest(&self, _: &Refusal) -> Option<Self> {
@@ -44,8 +42,6 @@ whole! {
     LeaveGroupRequest[group_id] => LeaveGroupResponse<'a>,
     ConsumerGroupHeartbeatRequest[group_id] => ConsumerGroupHeartbeatResponse<'a>,
     ShareGroupHeartbeatRequest[group_id] => ShareGroupHeartbeatResponse<'a>,
-    ShareFetchRequest[group_id] => ShareFetchResponse<'a>,
-    ShareAcknowledgeRequest[group_id] => ShareAcknowledgeResponse<'a>,
     InitProducerIdRequest => InitProducerIdResponse,
     AddOffsetsToTxnRequest[group_id] => AddOffsetsToTxnResponse,
     EndTxnRequest => EndTxnResponse,
