@@ -253,7 +253,11 @@ fn assert_migrates(source: &Broker, target: &Broker) {
     write(source, "later", "forgotten");
     let named = "the records of `later` that were not copied begin at offset 1 of partition 0";
     assert!(until_shown(target, "lacks 1 offset")["notes"].to_string().contains(named));
-    assert_eq!(on(target, "link delete old")[0]["notes"], json!([format!("at the source, {named}")]));
+    on(source, "topic alter later --partitions 2");
+    write(source, "later --partition 1", "in a partition that the mirror lacks");
+    until_shown(target, "lacks 2 offsets");
+    let named = format!("at the source, {named}, offset 0 of partition 1");
+    assert_eq!(on(target, "link delete old")[0]["notes"], json!([named]));
     assert_eq!(on(target, "link list"), [""; 0]);
 }
 

@@ -15,6 +15,7 @@ use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::commit_link::stop_kind;
+use wire::messages::describe_links::LinkStatus;
 use wire::messages::sync_link::{LinkWork, LinkedGroup, LinkedOffset};
 
 use super::groups::{self, LocalGroups};
@@ -175,9 +176,7 @@ impl<'c> Checkpoints<'c> {
         if !should_store_time(&status, cut.time_ms) {
             return Ok(());
         }
-        if follows_break(&status.link, cut.time_ms, self.source.cx.node.config.groups.settings.offsets_retention) {
-            groups::renew(&self.source.cx, status.link.id).await?;
-        }
+        self.renew_offsets(&status, &mirrors, &cut).await?;
         let store_time: Edit<'_> = &|links, request| {
             if counts(links) {
                 request.link.checkpoint_ms = cut.time_ms;
@@ -185,6 +184,22 @@ impl<'c> Checkpoints<'c> {
             Ok(())
         };
         commits::change(&self.source.cx, status.link.id, store_time).await.map(drop)
+    }
+
+    /// Begins the retention of offsets again unless the source is known to lack their group: after a break for all, and
+    /// else for the groups that it hides from the link.
+    async fn renew_offsets(&self, status: &LinkStatus, mirrors: &Mirrors<'_>, cut: &TimedCut) -> Result<(), LinkError> {
+        let (cx, link) = (&self.source.cx, &status.link);
+        let mut stored = groups::list(cx, link.id).await?.consumers;
+        if !follows_break(link, cut.time_ms, cx.node.config.groups.settings.offsets_retention) {
+            let listed: HashSet<_> =
+                mirrors.group_offsets(&cut.topics, true).into_iter().map(|one| one.group).collect();
+            stored.retain(|one| !listed.contains(&one.group));
+            let unlisted: Vec<&str> = stored.iter().map(|one| &*one.group).collect();
+            let answered = self.source.client().await?.admin().last_committed_offsets_at_once(&unlisted).await;
+            stored.retain(|one| !answered.contains_key(&*one.group));
+        }
+        groups::store(cx, link.id, stored).await.map(drop)
     }
 
     /// Returns the position of the newest waiting cut that the leaders have on disk, and has them sync for later ones.

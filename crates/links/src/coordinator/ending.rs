@@ -14,7 +14,7 @@ use metadata::records::MirrorRecord;
 use record::{Offset, Uuid};
 use tokio::time::{Instant, sleep, timeout};
 use wire::messages::commit_link::{LinkState, stop_kind};
-use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorStatus};
+use wire::messages::describe_links::{LinkReport, LinkStatus, MirrorStatus, UncopiedStart};
 use wire::messages::sync_link::LinkWork;
 
 use super::groups;
@@ -163,10 +163,15 @@ pub async fn uncopied_records(source: &Source) -> Result<LinkReport, LinkError> 
         if ends.contains(&Offset(-1)) {
             return Err(LinkError::new(format!("a partition of `{name}` had no leader when the link ended")));
         }
-        let beyond = |(index, mark): (usize, Offset)| (mark.0 - ends.get(index).map_or(0, |end| end.0)).max(0);
-        let count = marks[id].clone()?.into_iter().enumerate().map(beyond).fold(0, i64::saturating_add);
-        report.uncopied_records = report.uncopied_records.saturating_add(count);
-        report.uncopied_topics.extend((count > 0).then(|| name.as_str().into()));
+        let before = report.uncopied_starts.len();
+        for (partition, mark) in (0..).zip(marks[id].clone()?) {
+            let offset = ends.get(partition as usize).map_or(0, |end| end.0);
+            if mark.0 > offset {
+                report.uncopied_records = report.uncopied_records.saturating_add(mark.0 - offset);
+                report.uncopied_starts.push(UncopiedStart { topic: name.as_str().into(), partition, offset });
+            }
+        }
+        report.uncopied_topics.extend((report.uncopied_starts.len() > before).then(|| name.as_str().into()));
     }
     Ok(report)
 }

@@ -83,11 +83,6 @@ pub async fn store(cx: &Context, link: Uuid, groups: Vec<LinkedGroup>) -> Result
     Ok(local)
 }
 
-/// Begins the retention of all offsets of `link` again, so that only time with a reachable source counts for it.
-pub async fn renew(cx: &Context, link: Uuid) -> Result<(), LinkError> {
-    store(cx, link, list(cx, link).await?.consumers).await.map(drop)
-}
-
 /// Returns the brokers that coordinate groups, and `None` if some groups have no coordinator.
 fn coordinators(cx: &Context) -> BTreeSet<Option<BrokerId>> {
     cx.image()

@@ -107,13 +107,14 @@ fn the_status_blames_no_silence_of_the_source_for_a_slow_line_or_the_rate_limit(
 #[test(long)]
 fn a_group_is_forgotten_only_after_a_reachable_source_has_long_lacked_it() {
     let brief = ["--set", "offsets.retention.minutes=1", "--set", "offsets.retention.check.interval.ms=100"];
+    let open = ["--set", super::access::AUTHORIZER, "--set", "allow.everyone.if.no.acl.found=true"];
     let [(source, target, _profiles), (mut away, waiting, _others)] = [(); 2].map(|()| {
         let profiles = Profiles::new();
-        let (source, target) = (profiles.broker(&[]), profiles.broker(&brief));
+        let (source, target) = (profiles.broker(&open), profiles.broker(&brief));
         profiles.add("old", source.bootstrap());
         on(&source, "topic create orders");
         write(&source, "orders", "a");
-        ["idle", "deleted"].into_iter().for_each(|group| super::commit(&source, group, "orders", 1));
+        ["idle", "deleted", "hidden"].into_iter().for_each(|group| super::commit(&source, group, "orders", 1));
         on(&target, CREATE);
         catch_up(&target);
         (source, target, profiles)
@@ -124,11 +125,14 @@ fn a_group_is_forgotten_only_after_a_reachable_source_has_long_lacked_it() {
     assert!(away.stop().success());
     on(&waiting, "link resume old");
     catch_up(&target);
+    let hiding =
+        "acls: [{user: other, group: hidden, operations: read}, {user: other, cluster: true, operations: all}]";
+    crate::cli::apply::apply(&source, hiding, &["--allow", "lockout"], 0);
     on(&source, "group delete deleted");
     testkit::pass_time(Duration::from_secs(50), "most of the retention");
     assert_eq!(offset(&target, "deleted"), Some(1));
     assert_eventually!(offset(&target, "deleted").is_none(), "the standby keeps the group");
-    assert_eq!(offset(&target, "idle"), Some(1));
+    assert_eq!([offset(&target, "idle"), offset(&target, "hidden")], [Some(1); 2]);
 
     away.start_again_there();
     catch_up(&waiting);

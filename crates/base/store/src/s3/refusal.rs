@@ -54,7 +54,7 @@ pub fn refusal(
         (416, _) => StoreError::TooShort,
         _ if TEMPORARY.contains(&code) || code.contains("Throttl") => StoreError::Unavailable(responds),
         (_, "RequestTimeTooSkewed") => skewed(),
-        (_, "InvalidAccessKeyId") => StoreError::Credentials(because("the store does not know the access key")),
+        (_, "InvalidAccessKeyId") => StoreError::Credentials(because("the store does not accept the access key")),
         (_, "SignatureDoesNotMatch") => {
             StoreError::Credentials(because("the secret key is wrong, or a proxy changes the requests"))
         }
@@ -73,7 +73,9 @@ pub fn refusal(
         (403, "AccessDenied" | "") => {
             StoreError::Denied(because(&format!("a permission to {} is missing", act(request))))
         }
-        (501, _) if has(header::IF_MATCH) || has(header::IF_NONE_MATCH) => StoreError::NoConditions,
+        (501, _) if has(header::IF_MATCH) || has(header::IF_NONE_MATCH) => {
+            StoreError::Refused(because("the store lacks conditional uploads, or checksums"))
+        }
         // Amazon responds with 409 while another conditional write of the object is under way.
         (408 | 409 | 429 | 500 | 502.., _) => StoreError::Unavailable(responds),
         (_, "") => StoreError::Unexpected(responds),

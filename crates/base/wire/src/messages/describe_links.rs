@@ -105,6 +105,17 @@ pub struct LinkReport {
     /// The topics that match the patterns and are not copied by design, each with the name of its kind.
     #[kafka(tag = 8)]
     pub left_out: Vec<TopicNote>,
+    /// The partitions of the source that have the offsets in `uncopied_records`, in order. 0.40.0 sends none.
+    #[kafka(tag = 9)]
+    pub uncopied_starts: Vec<UncopiedStart>,
+}
+
+/// The first offset of a partition at the source that a link has not copied.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct UncopiedStart {
+    pub topic: Arc<str>,
+    pub partition: i32,
+    pub offset: i64,
 }
 
 /// The state of one mirror.

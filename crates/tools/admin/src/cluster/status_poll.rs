@@ -282,8 +282,8 @@ fn outage(answers: &NodeStatuses) -> Finding {
             voters / 2 + 1,
             plural(voters as u64, "controller")
         ),
-        false => "Check that the controllers run and can reach each other, and read their logs. If most of them \
-                  have lost their disks, see `ottla cluster recover --help`"
+        false => "Check that the controllers run and can reach each other, and read their logs, which name a slow \
+                  disk. If most of them have lost their disks, see `ottla cluster recover --help`"
             .to_owned(),
     };
     let text = format!("the cluster has no quorum, so leaders, topics and settings can't change.{silent} {age}");

@@ -219,22 +219,28 @@ fn notes(status: &LinkStatus) -> Vec<String> {
     first.chain(notes.into_iter().flatten()).collect()
 }
 
-/// Returns a sentence for each former mirror whose source has further records, or may have, with the offsets at which
-/// these begin. It has all partitions, because nothing shows them once the link is deleted.
+/// Returns a sentence for each topic of which the source has further records, with the offsets at which these begin.
+/// While the source is away, any mirror that ran to the end may lack some. Nothing shows them once the link is deleted.
 pub fn uncopied_offsets(LinkStatus { link, report, mirrors, .. }: &LinkStatus) -> Vec<String> {
-    let uncopied = BTreeSet::from_iter(&report.uncopied_topics);
-    let may_lack = |of: &&MirrorStatus| {
-        link.state.has_ended() && (report.uncopied_records < 0 || uncopied.contains(&of.mirror.name))
-    };
-    let sentence = |of: &MirrorStatus| {
+    let mut places = BTreeMap::<&str, Vec<String>>::new();
+    for start in &report.uncopied_starts {
+        places
+            .entry(&start.topic)
+            .or_default()
+            .push(format!("offset {} of partition {}", start.offset, start.partition));
+    }
+    let is_unknown = link.state.has_ended() && report.uncopied_records < 0;
+    for of in mirrors.iter().filter(|of| is_unknown && of.mirror.stop.is_none()) {
         let place = |(index, end): (usize, Option<u64>)| match end {
             Some(end) => format!("offset {end} of partition {index}"),
             None => format!("an unknown offset of partition {index}"),
         };
-        let places = Vec::from_iter(end_offsets(of).enumerate().map(place)).join(", ");
-        format!("at the source, the records of `{}` that were not copied begin at {places}", of.mirror.name)
+        places.insert(&of.mirror.name, end_offsets(of).enumerate().map(place).collect());
+    }
+    let sentence = |(topic, places): (&str, Vec<String>)| {
+        format!("at the source, the records of `{topic}` that were not copied begin at {}", places.join(", "))
     };
-    mirrors.iter().filter(may_lack).map(sentence).collect()
+    places.into_iter().map(sentence).collect()
 }
 
 /// Returns sentences with the topics that the patterns match in vain, and with the ACLs that were narrowed. They have

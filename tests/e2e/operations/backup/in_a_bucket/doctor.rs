@@ -27,7 +27,7 @@ fn each_fault_of_a_store_is_named() {
     let at = |url: String| place.with("AWS_ENDPOINT_URL", &url);
     assert_finds(&at(format!("http://{}", unused_address())), "endpoint", "refused");
     assert_finds(&place.through(|_| response(200, "<html></html>")), "endpoint", "not with the API of S3");
-    assert_finds(&place.with("AWS_ACCESS_KEY_ID", "nobody"), "credentials", "does not know the access key");
+    assert_finds(&place.with("AWS_ACCESS_KEY_ID", "nobody"), "credentials", "does not accept the access key");
     assert_finds(&place.with("AWS_SECRET_ACCESS_KEY", &format!("{SECRET}2")), "credentials", "secret key is wrong");
     assert_finds(&place.with("AWS_ACCESS_KEY_ID", "reader"), "permissions", "to write objects");
     let urls = [("s3://missing/a", "bucket"), ("s3://me:never-shown@backups", "settings"), ("s3://backups/ü +%", "")];

@@ -58,7 +58,14 @@ pub async fn run(args: &LinkResyncArgs, admin: &Admin, output: OutputFormat) -> 
     let topics: HashMap<_, _> =
         admin.list_topics().await?.into_iter().map(|topic| (topic.name.clone(), topic)).collect();
     let mut chosen = candidates(&status);
-    chosen.retain(|name| topics.contains_key(*name) && (args.all || args.topics.iter().any(|named| named == name)));
+    chosen.retain(|name| args.all || args.topics.iter().any(|named| named == name));
+    if let Some(hidden) = chosen.iter().find(|name| !topics.contains_key(**name)) {
+        // Fails if the topic is only hidden from this user. Otherwise it is gone, and the link needs no help.
+        let described = admin.describe_topics(&[hidden]).await?.into_iter().filter_map(|(_, topic)| topic.err());
+        let denied = described.filter(|refusal| refusal.code == client::ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        CommandError::of_all(denied.map(CommandError::failed))?;
+    }
+    chosen.retain(|name| topics.contains_key(*name));
     if let Some(other) = args.topics.iter().find(|name| !chosen.contains(name.as_str())) {
         let reason = "is neither a stopped mirror of a topic that the source has, nor free to be replaced";
         return Err(CommandError::failed(format!("`{other}` {reason}")));

@@ -141,9 +141,10 @@ pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFor
 
 /// Adds what the coordinator has found `before` the end of the link. Afterwards it only watches the source's ends.
 fn with_findings(ended: LinkStatus, before: LinkReport) -> LinkStatus {
-    let LinkReport { checkpoint_age_ms, problem, uncopied_topics, uncopied_records, .. } = ended.report;
+    let LinkReport { checkpoint_age_ms, problem, uncopied_topics, uncopied_records, uncopied_starts, .. } =
+        ended.report;
     LinkStatus {
-        report: LinkReport { checkpoint_age_ms, problem, uncopied_topics, uncopied_records, ..before },
+        report: LinkReport { checkpoint_age_ms, problem, uncopied_topics, uncopied_records, uncopied_starts, ..before },
         ..ended
     }
 }
