@@ -61,6 +61,13 @@ pub enum SequenceError {
         /// The id of the producer that sent the batch.
         producer_id: ProducerId,
     },
+    /// The batch has the sequence numbers of one whose transaction has ended. Nobody waits for a late retry of that
+    /// one. But after an abort librdkafka may use the numbers again, and an acknowledgement would lose its new records.
+    #[error("producer {producer_id} repeats sequence numbers of a transaction that has ended; abort, and try again")]
+    OfEndedTransaction {
+        /// The id of the producer that sent the batch.
+        producer_id: ProducerId,
+    },
     /// The batch belongs to no transaction, but its producer has one that is open.
     #[error("producer {producer_id} sent records outside of its open transaction")]
     OutsideTransaction {
@@ -385,7 +392,11 @@ impl ProducerState {
         // A producer begins each new epoch with sequence number 0.
         let expected = if epoch == self.epoch { self.window.next_sequence() } else { 0 };
         let appended = self.window.find(header).filter(|_| epoch == self.epoch);
+        let is_open = |offset| self.transaction_start.is_some_and(|start| start <= offset);
         match appended {
+            Some(appended) if header.attributes.is_transactional() && !is_open(appended.last_offset) => {
+                SequenceCheckResult::Rejected(SequenceError::OfEndedTransaction { producer_id })
+            }
             // A retry gets the offset of its first attempt, although its sequence number isn't the next one.
             Some(appended) => {
                 SequenceCheckResult::Duplicate { base_offset: appended.base_offset(), timestamp: appended.timestamp }

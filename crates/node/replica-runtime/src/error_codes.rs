@@ -60,6 +60,8 @@ fn rejected_records(faults: &[InvalidRecordReport]) -> String {
 pub fn sequence_failure(error: &SequenceError) -> KafkaError {
     let code = match error {
         SequenceError::OutOfOrder { .. } => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+        // After this error a producer aborts, and begins a new epoch. The one above would be fatal.
+        SequenceError::OfEndedTransaction { .. } => ErrorCode::UNKNOWN_PRODUCER_ID,
         SequenceError::StaleEpoch { .. } => ErrorCode::INVALID_PRODUCER_EPOCH,
         SequenceError::NotVerified { .. } | SequenceError::OutsideTransaction { .. } => ErrorCode::INVALID_TXN_STATE,
     };

@@ -158,3 +158,32 @@ fn a_rebalance_removes_a_member_which_joins_again() {
     let output = Workplace::with_seed(SEED).script("--faults --seed seed.json", script);
     assert_eq!(output, "fault 1 has happened: make group readers rebalance\nsecond\n");
 }
+
+#[test(needs_tools)]
+fn a_transaction_after_an_abort_with_a_lost_acknowledgement_keeps_its_records() {
+    // The abort comes before the retry, so librdkafka gives the next record the same sequence number.
+    let program = r#"
+import os, subprocess, confluent_kafka
+settings = {"bootstrap.servers": os.environ["OTTLA_BOOTSTRAP"], "transactional.id": "a", "retry.backoff.ms": 1000}
+producer = confluent_kafka.Producer(settings)
+producer.init_transactions()
+producer.begin_transaction()
+producer.produce("notes", "aborted")
+while not subprocess.check_output(["ottla", "consume", "notes", "--read-uncommitted"]):
+    producer.poll(0.01)
+while True:
+    producer.abort_transaction()
+    producer.begin_transaction()
+    producer.produce("notes", "committed")
+    try:
+        producer.commit_transaction()
+        break
+    except confluent_kafka.KafkaException as failure:
+        assert failure.args[0].txn_requires_abort(), failure"#;
+    let python = harness::tools::python();
+    let script = format!(
+        "ottla fault lose-response --request Produce >&2; '{}' -c '{program}'; ottla consume notes",
+        python.display()
+    );
+    assert_eq!(Workplace::with_seed(SEED).script("--faults --seed seed.json", &script), "committed\n");
+}
