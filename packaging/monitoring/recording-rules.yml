@@ -113,8 +113,10 @@ groups:
         labels:
           clientid: Replica
 
-      # There is no rule for the bytes out. Kafka counts only those to consumers, and ottla_topic_bytes_out_total has
-      # those to followers too.
+      - record: kafka_server_brokertopicmetrics_bytesout_total
+        expr: ottla_topic_consumed_bytes_total
+      - record: kafka_server_brokertopicmetrics_bytesoutpersec
+        expr: ottla_topic_consumed_bytes_total
       - record: kafka_server_brokertopicmetrics_messagesin_total
         expr: ottla_topic_records_in_total
       - record: kafka_server_brokertopicmetrics_messagesinpersec

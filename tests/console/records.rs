@@ -498,3 +498,37 @@ fn tour_live(site: &Site, browser: &mut Browser) {
     assert_eq!(last(), content(&json!({"key": null, "value": "{\"typed\":\n1.10}", "headers": headers})));
     browser.sees(r#""typed": 1.10"#);
 }
+
+#[test]
+fn a_table_has_the_present_value_of_each_key_on_pages() {
+    let site = Site::single();
+    let (topic, http) = (create(&site, "2"), site.http());
+    let record =
+        |key: usize, value: Option<&str>| json!({"partition": key % 2, "key": format!("k{key:03}"), "value": value});
+    let old = (0..150).map(|key| record(key, Some("old")));
+    produce(&site, &topic, &Vec::from_iter(old.chain([record(0, None), record(1, Some("{}"))])));
+    let first = http.json(&format!("/topics/{topic}/table"));
+    let second = http.json(&format!("/topics/{topic}/table?cursor={}", first["cursor"].as_str().unwrap()));
+    let pair = |page: &Value| {
+        json!([page["records"][0]["key"], page["records"][0]["value"], page["records"].as_array().unwrap().len()])
+    };
+    assert_eq!([pair(&first), pair(&second)], [json!(["k001", "{}", 100]), json!(["k101", "old", 49])]);
+    assert_eq!(second["cursor"], Value::Null);
+    assert_eq!(read_all(&http, &topic, "undecodable=json").0.len(), 150);
+}
+
+#[test(needs_tools)]
+fn the_table_is_paged_in_a_browser() {
+    let site = Site::single();
+    let topic = create(&site, "1");
+    let records = (0..101).map(|key| json!({"partition": 0, "key": format!("k{key:03}"), "value": MARKUP}));
+    produce(&site, &topic, &Vec::from_iter(records));
+    let mut browser = Browser::at(&site);
+    browser.open(&format!("/topics/{topic}/records"));
+    browser.click("Table");
+    browser.sees("k099");
+    browser.click("Next keys");
+    browser.sees("k100");
+    assert_eq!((browser.count("details.record"), browser.count("main img")), (1, 0));
+    browser.look("table");
+}

@@ -6,6 +6,7 @@ pub mod apply;
 mod client_properties;
 mod delete_key;
 mod describe;
+mod erase;
 mod groups;
 mod help_examples;
 mod manual;
@@ -16,6 +17,7 @@ mod queues;
 mod queues_page;
 mod records;
 mod redrive;
+mod tables;
 
 use std::process::{Command, Output};
 

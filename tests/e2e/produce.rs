@@ -5,3 +5,4 @@ mod batch_bytes;
 mod batch_headers;
 mod gathering;
 mod recompression;
+mod schema_ids;

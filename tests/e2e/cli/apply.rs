@@ -1,6 +1,7 @@
 //! Tests of `ottla apply` and `ottla export`.
 
 mod drift;
+mod rules;
 
 use std::fs;
 use std::process::{Command, Output, Stdio};

@@ -201,3 +201,21 @@ fn the_trend_tells_a_group_that_catches_up_from_one_that_has_stopped() {
     assert_eq!((&trend["state"], &trends[1]["group_trend"]["state"]), (&"shrinking".into(), &"no_commits".into()));
     assert!(trend["records_per_second"].as_f64() < Some(0.0) && trend["caught_up_in_seconds"].as_u64() > Some(0));
 }
+
+#[test]
+fn a_group_is_reset_once_its_crashed_member_is_removed() {
+    let broker = Broker::start();
+    for protocol in ["classic", "consumer"] {
+        let (topic, group) = prepared(&broker);
+        let follow = ["consume", &topic, "--group", &group, "--follow", "--protocol", protocol];
+        let mut member = ottla(&broker, &follow).stdout(Stdio::piped()).spawn().unwrap();
+        member.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        member.kill().unwrap();
+        member.wait().unwrap();
+        let reset = ["group", "reset", &group, "--topic", &topic, "--to-earliest", "--execute"];
+        let refused = run(&mut ottla(&broker, &reset), b"");
+        assert!(String::from_utf8(refused.stderr).unwrap().contains("remove-member --all"), "{protocol}");
+        assert!(output(&broker, &["group", "remove-member", &group, "--all"]).starts_with("removed `"));
+        output(&broker, &reset);
+    }
+}

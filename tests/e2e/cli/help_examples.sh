@@ -131,7 +131,7 @@ prepare() {
       mkdir -p var/lib
       cp -r ottla-data var/lib/ottla ;;
     *'topic create'*) start_other ;;
-    *'topic delete-key'*)
+    *'topic delete-key'* | *'ottla erase'* | *--latest*)
       ottla topic create customers --config cleanup.policy=compact
       printf 'cust-17:gold\n\0\0\0\0\0\0\0*:silver\n' | ottla produce customers -K ;;
     *'topic undelete'* | *'topic discard'*)

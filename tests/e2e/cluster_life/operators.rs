@@ -47,7 +47,7 @@ pub fn set_up(life: &Life) {
 
 /// Starts three operators, who work until the life is quiet.
 pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) {
-    start_one(scope, life, random, 4, async move |client, random, round| match random.below(9) {
+    start_one(scope, life, random, 4, async move |client, random, round| match random.below(11) {
         0 => begin_queue(life, client, round).await,
         1 => reset_group(life, client, round).await,
         2 => fork(life, client, round).await,
@@ -56,6 +56,8 @@ pub fn start<'s>(scope: &'s Scope<'s, '_>, life: &'s Life, random: &mut Random) 
         5 => endanger_schemas(life),
         6 => send_letter_back(life, client, round).await,
         7 => apply_queue(life, client, round).await,
+        8 => obey_rule(life, round),
+        9 => validate(life, client, round).await,
         _ => grow(life, client, ["orders", "jobs"][random.below(2) as usize]).await,
     });
     start_one(scope, life, random, 20, async move |_, random, _| delete_and_undelete(life, random));
@@ -210,6 +212,36 @@ async fn send_letter_back(life: &Life, client: &Client, round: u64) {
             1 => Ok(()),
             count => Err(format!("{count} times in {topic}")),
         });
+    }
+    remove(life, &topic);
+}
+
+/// Sets a rule, which no creation may break right after that. A node of 0.40.0 makes the cluster refuse the rule.
+fn obey_rule(life: &Life, round: u64) {
+    let (topic, rule) = (format!("ruled-{round}"), "ottla.topic.rule.campaign");
+    if life.ottla(&format!("config alter --broker-defaults --set {rule}=topic.name!='{topic}'")).is_ok() {
+        life.expect(
+            "no topic breaks a confirmed rule",
+            life.ottla(&format!("topic create {topic}")).map_or(Ok(()), Err),
+        );
+    }
+}
+
+/// Produces to a topic with validation: a schema that was just registered is taken, and a plain record never.
+async fn validate(life: &Life, client: &Client, round: u64) {
+    let (topic, schema) = (format!("valid-{round}"), tempfile::NamedTempFile::with_suffix(".avsc").unwrap());
+    std::fs::write(&schema, format!(r#"{{"type": "record", "name": "Round{round}", "fields": []}}"#)).unwrap();
+    let created = life.ottla(&format!("topic create {topic} -c confluent.value.schema.validation=true"));
+    let register = |_| life.ottla(&format!("schema register {topic}-value {} --json", schema.path().display()));
+    if let Ok(registered) = created.and_then(register) {
+        let id = serde_json::from_str::<serde_json::Value>(&registered).unwrap()["id"].as_u64().unwrap() as u32;
+        let (producer, framed) = (client.producer(ProducerConfig::default()), [&[0][..], &id.to_be_bytes()].concat());
+        let send = async |value| producer.send(ProducerRecord::to(&topic).value(value)).await?.await;
+        life.expect(format!("{topic} takes a new schema"), send(&framed).await.map(drop).map_err(text));
+        life.expect(
+            format!("{topic} refuses a plain record"),
+            send(b"plain").await.map_or(Ok(()), |_| Err("stored".into())),
+        );
     }
     remove(life, &topic);
 }

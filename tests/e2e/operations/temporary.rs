@@ -5,6 +5,7 @@ mod chaos;
 mod faults;
 mod production;
 mod recipes;
+mod teams;
 
 use std::fs;
 use std::path::Path;

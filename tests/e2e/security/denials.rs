@@ -396,5 +396,6 @@ fn of_links() -> Vec<DeniedRequest> {
         denied!(CLUSTER: sync_link::SyncLinkRequest -> SyncLinkResponse, 0),
         denied!(CLUSTER: describe_damage::DescribeDamageRequest -> DescribeDamageResponse, 0),
         denied!(CLUSTER: salvage_replica::SalvageReplicaRequest -> SalvageReplicaResponse, 0),
+        denied!(CLUSTER: erase_keys::EraseKeysRequest -> EraseKeysResponse, 0),
     ]
 }

@@ -364,4 +364,6 @@ pub static MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     describe_damage::DescribeDamageResponse
     salvage_replica::SalvageReplicaRequest
     salvage_replica::SalvageReplicaResponse
+    erase_keys::EraseKeysRequest
+    erase_keys::EraseKeysResponse
 } };

@@ -24,3 +24,11 @@ pub mod tiering {
     pub const DELETE_ON_DISABLE: &str = "remote.log.delete.on.disable";
     pub const DOWNLOAD: &str = "ottla.tier.download";
 }
+
+/// The beginning of the configs for all brokers that hold the rules for topics. The name of a rule follows.
+pub const TOPIC_RULE: &str = "ottla.topic.rule.";
+
+/// The topic config with which the leader refuses keys without the id of a registered schema.
+pub const KEY_SCHEMA_VALIDATION: &str = "confluent.key.schema.validation";
+/// The topic config with which the leader refuses values without the id of a registered schema.
+pub const VALUE_SCHEMA_VALIDATION: &str = "confluent.value.schema.validation";

@@ -264,6 +264,11 @@ impl<'a> ConfigLayers<'a> {
                     let only = ConfigValueWithSource { name: info.name, value: Some(value.clone()), source };
                     DescribedConfig { doc: key.doc(), ..described(&info, info.name, Some(value), vec![only]) }
                 }
+                None if name.starts_with(config_types::keys::TOPIC_RULE) => {
+                    let (value, kind) = (Some(Cow::Borrowed(&**value)), Some(ConfigType::String));
+                    let only = ConfigValueWithSource { name, value: value.clone(), source };
+                    DescribedConfig { value, kind, read_only: false, ..unknown(name, vec![only]) }
+                }
                 None => unknown(name, vec![hidden(name, source)]),
             }
         };

@@ -59,6 +59,7 @@ mod load;
 pub mod reference_page_generator;
 mod settings;
 mod sources;
+pub mod units;
 
 pub use definition::validator as valid;
 pub use dynamic::effective_settings;
@@ -95,3 +96,4 @@ pub use sources::file_reader::ConfigFileReader;
 fn main() -> std::process::ExitCode {
     testkit::main()
 }
+pub use settings::schema_validation::{SchemaValidation, SubjectStrategy};

@@ -15,6 +15,7 @@ pub mod original_values;
 pub mod quotas;
 pub mod registry;
 pub mod replication;
+pub mod schema_validation;
 pub mod tiering;
 pub mod topic;
 pub mod transaction_coordinator;

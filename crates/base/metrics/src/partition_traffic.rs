@@ -17,7 +17,8 @@ pub struct PartitionTraffic {
     pub bytes_in: Counter,
     /// The number of bytes that were copied from the partition's leader.
     pub bytes_copied: Counter,
-    bytes_out: AtomicU64,
+    bytes_replicated: AtomicU64,
+    bytes_consumed: AtomicU64,
     /// The number of committed records that the leader had and this replica lacked after the latest fetch; -1 if
     /// unknown.
     lag: AtomicI64,
@@ -30,7 +31,8 @@ impl Default for PartitionTraffic {
             batches_in: Counter::default(),
             bytes_in: Counter::default(),
             bytes_copied: Counter::default(),
-            bytes_out: AtomicU64::new(0),
+            bytes_replicated: AtomicU64::new(0),
+            bytes_consumed: AtomicU64::new(0),
             lag: AtomicI64::new(UNKNOWN_LAG),
         }
     }
@@ -72,14 +74,24 @@ impl PartitionTraffic {
         Some(self.lag.load(Relaxed)).filter(|lag| *lag != UNKNOWN_LAG)
     }
 
-    /// Counts the bytes of records that a fetch returned from the partition. Event loops share this counter: it costs
+    /// Counts the bytes of records that a consumer has got from the partition. Event loops share this counter: it costs
     /// one relaxed atomic addition for each partition with records in a response.
-    pub fn fetched(&self, bytes: u64) {
-        self.bytes_out.fetch_add(bytes, Relaxed);
+    pub fn consumed(&self, bytes: u64) {
+        self.bytes_consumed.fetch_add(bytes, Relaxed);
     }
 
-    /// Returns the number of bytes of records that fetches returned from the partition.
+    /// Counts the bytes of records that a follower has got from the partition.
+    pub fn replicated(&self, bytes: u64) {
+        self.bytes_replicated.fetch_add(bytes, Relaxed);
+    }
+
+    /// Returns the number of bytes of records that consumers have got from the partition.
+    pub fn bytes_consumed(&self) -> u64 {
+        self.bytes_consumed.load(Relaxed)
+    }
+
+    /// Returns the number of bytes of records that fetches returned from the partition, also those of followers.
     pub fn bytes_out(&self) -> u64 {
-        self.bytes_out.load(Relaxed)
+        self.bytes_consumed() + self.bytes_replicated.load(Relaxed)
     }
 }

@@ -148,6 +148,7 @@ api_keys! { OWN_DEFINITIONS:
     20036 SYNC_LINK "SyncLink" 0..=0 0;
     20038 DESCRIBE_DAMAGE "DescribeDamage" 0..=0 0;
     20039 SALVAGE_REPLICA "SalvageReplica" 0..=0 0;
+    20040 ERASE_KEYS "EraseKeys" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

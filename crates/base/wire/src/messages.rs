@@ -68,6 +68,7 @@ pub mod discard_deleted_topic;
 pub mod elect_leaders;
 pub mod end_txn;
 pub mod envelope;
+pub mod erase_keys;
 pub mod expire_delegation_token;
 pub mod explain_group;
 pub mod export_scram_credentials;

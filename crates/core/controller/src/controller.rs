@@ -510,6 +510,7 @@ impl Controller {
                 let (reply, end) = self.change(&intent, now)?;
                 return Ok((PendingResponse::Reply(reply), end));
             }
+            Request::RuledChange(intent, requester) => return self.change_by_rules(intent, &requester, now),
             Request::Balancer(command) => {
                 let image = self.quorum.image();
                 let records = self.balancer.command(&image, command)?;
@@ -554,6 +555,26 @@ impl Controller {
             applied.is_missing_from(&image) || (self.log.end() == image.end() && self.log.contradicts(applied))
         };
         registration.applied.as_deref().copied().is_some_and(is_lost)
+    }
+
+    /// Decides on the parts of a change that keep the rules for topics, and refuses the others.
+    fn change_by_rules(
+        &mut self,
+        mut intent: MetadataOp,
+        requester: &metadata::decide::Requester,
+        now: CurrentTime,
+    ) -> Result<(PendingResponse, Option<LogEnd>), RequestError> {
+        let image = self.quorum.image();
+        let refusals = metadata::decide::enforce_rules(&image, &mut intent, requester, |trial| {
+            let mut records = metadata::decide(&image, &self.replicas, trial)?.records;
+            records.extend(self.upkeep.consequences(&image, &records));
+            Ok(records)
+        })?;
+        let (mut response, end) = self.handle(Request::Change(intent), now)?;
+        if let PendingResponse::Reply(reply) = &mut response {
+            refusals.add_to(reply);
+        }
+        Ok((response, end))
     }
 
     /// Decides on a change, and proposes its records to the quorum.

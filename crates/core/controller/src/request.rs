@@ -1,5 +1,8 @@
 //! Defines the requests to a controller and its answers.
 
+use std::sync::Arc;
+
+use metadata::decide::Requester;
 use metadata::{MetadataOp, Refusal, Reply};
 use quorum::MembershipChange;
 
@@ -15,6 +18,8 @@ pub struct ControllerRequestId(pub u64);
 pub enum Request {
     /// A change of the cluster metadata.
     Change(MetadataOp),
+    /// A client's change of topics, which must keep the rules for topics.
+    RuledChange(MetadataOp, Arc<Requester>),
     /// A sign of life of a broker, with the state that the broker wants.
     Heartbeat(Heartbeat),
     /// A change of the quorum's members.

@@ -101,10 +101,11 @@ impl TransactionalIdStates {
         self.transactions.get(id).map(|entry| &entry.transaction)
     }
 
-    /// Returns the number of transactional ids, and how many of them have an open transaction.
-    pub fn counts(&self) -> (usize, usize) {
-        let is_open = |entry: &&TransactionalIdEntry| entry.transaction.state == TransactionState::Ongoing;
-        (self.transactions.len(), self.transactions.values().filter(is_open).count())
+    /// Returns the number of transactional ids, and the time at which each open transaction began.
+    pub fn counts(&self) -> (usize, Vec<i64>) {
+        let all = self.transactions.values().map(|entry| &entry.transaction);
+        let open = all.filter(|transaction| transaction.state == TransactionState::Ongoing);
+        (self.transactions.len(), open.map(|transaction| transaction.started_at).collect())
     }
 
     /// Writes the state of a transactional id again, without a change. Only the present coordinator can commit that

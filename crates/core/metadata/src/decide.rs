@@ -10,6 +10,8 @@ mod cluster;
 mod decision;
 mod leadership;
 mod links;
+mod new_configs;
+mod rule_enforcement;
 mod security;
 mod tiering;
 mod topics;
@@ -37,6 +39,7 @@ pub use leadership::unclean_recovery::{
     RecoverPartitions, RefutedElection, ReplicaLogs, has_unknown_epoch, refuted_elections,
 };
 pub use links::CommitLink;
+pub use rule_enforcement::{Requester, RuleRefusals, enforce_rules, has_topic_rules};
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
 pub use security::delegation_tokens::{AlterDelegationToken, DelegationTokenChange};
 pub use security::quotas::{

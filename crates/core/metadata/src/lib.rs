@@ -37,6 +37,7 @@ pub mod reserved_directory_ids;
 pub mod rollback;
 pub mod topic_copy;
 pub mod topic_growth;
+pub mod topic_rules;
 
 pub use batch::{Batch, Batches, LogEnd, batches};
 pub use controller_rejection::Refusal;

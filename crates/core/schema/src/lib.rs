@@ -9,7 +9,6 @@
 //! | `avro/`, `protobuf/`, `json/` | the three formats |
 //! | `json_text/` | JSON that keeps the order of properties and all digits |
 //! | `policy` | the choice between strict and lenient rules for JSON Schema |
-//! | `framing` | the bytes or the header by which a record names its schema |
 //! | `error`, `limits` | the refusals and the limits that all formats share |
 
 #[cfg(test)]
@@ -18,7 +17,6 @@ extern crate testkit;
 
 mod avro;
 mod error;
-mod framing;
 mod json;
 mod json_text;
 mod limits;
@@ -28,10 +26,10 @@ mod protobuf;
 mod source;
 
 pub use error::{Incompatibility, InvalidSchema, Mismatch};
-pub use framing::{Framed, KEY_HEADER, SchemaId, VALUE_HEADER, write_prefix};
 pub use limits::{DECODED_BYTES_MAX, REFERENCES_MAX, SCHEMA_BYTES_MAX, TOTAL_BYTES_MAX};
 pub use parsed::{Format, Schema};
 pub use policy::Policy;
+pub use record::framing::{Framed, KEY_HEADER, SchemaId, VALUE_HEADER, write_prefix};
 pub use source::Source;
 
 #[cfg(test)]

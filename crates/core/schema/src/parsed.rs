@@ -1,8 +1,9 @@
 //! [`Schema`]: a parsed schema of any format.
 
+use record::framing::Framed;
+
 use crate::avro::AvroSchema;
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
-use crate::framing::Framed;
 use crate::json::JsonSchema;
 use crate::json_text::Order;
 use crate::limits::{REFERENCES_MAX, SCHEMA_BYTES_MAX, TOTAL_BYTES_MAX};

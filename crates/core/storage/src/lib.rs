@@ -58,6 +58,7 @@ extern crate testkit;
 mod compaction;
 mod files;
 mod inventory_updates;
+mod key_search;
 mod leader_epochs;
 mod log;
 mod log_dir;
@@ -86,6 +87,7 @@ pub use compaction::{
 };
 pub use config_types::log::{CompactionSettings, LogConfig};
 pub use files::open_files::ReadMode;
+pub use key_search::{KeySearch, LastRecords};
 pub use log::bulk_operations::{LogLoadProgress, NewLog};
 pub use log::{
     AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EarlierSegment, EndTransactionError,

@@ -3,6 +3,7 @@
 pub mod activity;
 pub mod client_software;
 pub mod connection_limits;
+pub mod known_subjects;
 pub mod produce_rate;
 pub mod recompression_budget;
 pub mod telemetry;
@@ -39,6 +40,8 @@ pub struct Clients {
     pub recompression_budget: RecompressionBudget,
     /// The presence of small producers, from whom bulk producers are kept apart.
     pub small_producers: SmallProducers,
+    /// The schema ids that producers may use in topics with validation.
+    pub known_subjects: known_subjects::KnownSubjects,
     /// The sessions of this node's console, once it is in use.
     pub console_sessions: OnceLock<ConsoleSessions>,
 }
@@ -56,6 +59,7 @@ impl Clients {
             telemetry: ClientTelemetryRegistry::default(),
             connection_limits: DynamicConnectionLimits::default(),
             recompression_budget: RecompressionBudget::new(config.request_budget_bytes),
+            known_subjects: known_subjects::KnownSubjects::default(),
             small_producers: SmallProducers::default(),
             console_sessions: OnceLock::new(),
         }

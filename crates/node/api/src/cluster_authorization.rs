@@ -55,6 +55,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         adopt_strays::AdoptStraysResponse
         attach_topic::AttachTopicResponse
         alter_link::AlterLinkResponse
+        erase_keys::EraseKeysResponse
         import_scram_credentials::ImportScramCredentialsResponse
         remove_raft_voter::RemoveRaftVoterResponse
         salvage_replica::SalvageReplicaResponse

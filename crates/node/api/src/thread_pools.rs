@@ -22,7 +22,7 @@ pub struct ThreadPools {
     pub lag_searches: BlockingPool,
     /// The threads on which fetches look up records that the page cache lacks, and verify batches.
     pub disk_lookups: BlockingPool,
-    /// The queue for the steps of undeletes and forks. They run one at a time, because they may copy segments.
+    /// The queue for the steps of undeletes, forks and erasures. They run one at a time, because they may read a log.
     pub topic_copies: BlockingPool,
     /// The thread for responses about all partitions of a large cluster. It never waits for a disk, so that clients
     /// and operators learn of a disk that hangs.

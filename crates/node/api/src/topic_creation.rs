@@ -13,6 +13,7 @@ use replica_runtime::internal_topics::InternalTopic;
 use wire::{ErrorCode, KafkaError};
 
 use crate::node::Node;
+use crate::topic_rules;
 
 /// The configs of an adopted or attached topic. The cluster's defaults or an old retention could delete its records.
 pub const KEEP_ALL: [(&str, &str); 3] =
@@ -41,7 +42,10 @@ pub async fn try_internal_topic(node: &Node, name: &str, validate_only: bool) ->
     // The number of replicas follows from the brokers.
     node.cluster.peers.first_nodes().joined().await;
     let topics = vec![internal_topic(node, name)?];
-    submit(node, CreateTopics { topics, ..node.topic_creation(validate_only) }).await.pop().map(|failed| failed.error)
+    submit(node, CreateTopics { topics, ..node.topic_creation(validate_only) }, None)
+        .await
+        .pop()
+        .map(|failed| failed.error)
 }
 
 /// Returns the internal topic `name` as the controller is asked to create it; `None` for any other name.
@@ -60,19 +64,20 @@ pub fn create_wanted_topics(node: &Arc<Node>) {
             let is_needed = !wanted.done.is_closed() && node.view().image().topic(&wanted.name).is_none();
             let of_users = || NewTopic { configs: wanted.configs, ..node.new_topic(&wanted.name) };
             let topic = internal_topic(&node, &wanted.name).unwrap_or_else(of_users);
-            let failed = if is_needed { create(&node, vec![topic]).await.pop() } else { None };
+            let failed = if is_needed { create(&node, vec![topic], None).await.pop() } else { None };
             let failed = failed.filter(|failed| failed.error.code != ErrorCode::TOPIC_ALREADY_EXISTS);
             let _ = wanted.done.send(failed.map_or(Ok(()), |failed| Err(failed.error)));
         }
     });
 }
 
-/// Has the active controller create `topics`, whichever node it is. Returns those that were not created.
-pub async fn create(node: &Node, topics: Vec<NewTopic>) -> Vec<TopicCreationFailure> {
-    submit(node, CreateTopics { topics, ..node.topic_creation(false) }).await
+/// Has the active controller create `topics`, whichever node it is. Returns those that were not created. `user` is
+/// the principal whose request causes the creation, which then must keep the rules for topics.
+pub async fn create(node: &Node, topics: Vec<NewTopic>, user: Option<&str>) -> Vec<TopicCreationFailure> {
+    submit(node, CreateTopics { topics, ..node.topic_creation(false) }, user).await
 }
 
-async fn submit(node: &Node, creation: CreateTopics) -> Vec<TopicCreationFailure> {
+async fn submit(node: &Node, creation: CreateTopics, user: Option<&str>) -> Vec<TopicCreationFailure> {
     let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
     // An empty topic would hide a stray: groups would start over, and transactions would never end.
     if names.iter().any(|name| node.view().has_stray(name)) {
@@ -82,14 +87,17 @@ async fn submit(node: &Node, creation: CreateTopics) -> Vec<TopicCreationFailure
     }
     node.cluster.peers.first_nodes().joined().await;
     let here = decided_here(creation.clone(), &node.config, node.view().image());
+    let requester = user.and_then(|user| topic_rules::requester(node, user));
+    // A node that knows no rules knows no user in the request either.
+    let user = user.filter(|_| requester.is_some());
     // This node's controller is tried first: only its reply says for certain whether it is the active one.
-    let error = match node.cluster.control.create_topics(here).await {
+    let error = match node.cluster.control.clone().ruled(requester).create_topics(here).await {
         Ok(results) => {
             let failed = |(name, refusal)| TopicCreationFailure { name, error: refusal_error(&refusal) };
             return results.into_iter().filter_map(|one| Some((one.name, one.result.err()?))).map(failed).collect();
         }
         Err(ControllerCommandError::NotController) => {
-            match node.cluster.peers.create_topics(&decided_elsewhere(creation, &node.config)).await {
+            match node.cluster.peers.create_topics(&decided_elsewhere(creation, &node.config), user).await {
                 Ok(results) => {
                     let failed = results.into_iter().filter(|(_, error)| !error.code.is_none());
                     return failed.map(|(name, error)| TopicCreationFailure { name, error }).collect();

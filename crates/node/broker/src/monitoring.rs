@@ -14,5 +14,6 @@ mod registry_metrics;
 mod replica_metrics;
 mod tiering_metrics;
 mod transaction_metrics;
+mod user_metrics;
 
 pub use http_endpoints::{MonitoredNode, MonitoredServices, ask};

@@ -284,6 +284,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         coordinators: Some(Arc::clone(&node.coordinators.groups)),
         lag: Some(LagMeter::new(&node.coordinators, node.pools.lag_searches.clone(), node.config.lag_series_max)),
         transactions: Some(Arc::clone(&node.coordinators.transactions)),
+        connections: Some(Arc::clone(&node.clients.connections)),
         queues: Some(node.queues.clone()),
         registry: Some(Arc::clone(&node.registry)),
         remote_store: Some(Arc::clone(&node.partitions.remote_store)),
@@ -495,6 +496,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         throttles,
         remote_store,
         scrubber,
+        cleaner: Arc::default(),
     };
     let (clients, quotas) = (Clients::new(&config, &clock), Quotas::new(clock.clone(), config.quotas));
     let node = Arc::new(Node {

@@ -22,7 +22,9 @@ use controller::{
     ProbeTarget, Request, SizeReport, StallReport,
 };
 use host::Disk;
-use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
+use metadata::decide::{
+    AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, Requester, UpdateFeatures,
+};
 use metadata::{Image, MetadataOp, Reply};
 use record::BrokerId;
 use replica_runtime::hosting::FinishedFutureLog;
@@ -68,6 +70,8 @@ pub struct MetadataControlHandle {
     disk: Disk,
     /// The time within which a client's request gets an answer.
     timeout: Duration,
+    /// The client whose changes must keep the rules for topics; `None` for the node, and without rules.
+    requester: Option<Arc<Requester>>,
 }
 
 impl MetadataControlHandle {
@@ -85,6 +89,7 @@ impl MetadataControlHandle {
             hosting,
             disk: Disk::real(),
             timeout,
+            requester: None,
         }
     }
 
@@ -92,6 +97,11 @@ impl MetadataControlHandle {
     pub fn within(&self, timeout_ms: i32) -> MetadataControlHandle {
         let timeout = Duration::from_millis(timeout_ms.try_into().unwrap_or(0)).max(TIMEOUT_MIN);
         MetadataControlHandle { timeout, ..self.clone() }
+    }
+
+    /// Returns this handle for changes by `requester`, which must keep the rules for topics.
+    pub fn ruled(self, requester: Option<Arc<Requester>>) -> MetadataControlHandle {
+        MetadataControlHandle { requester, ..self }
     }
 
     /// Returns the time by which a call of this node's controller to its disk is [overdue](Disk::present_wait).
@@ -281,7 +291,10 @@ impl MetadataControlHandle {
 
     /// Has this node's controller carry out a change of the cluster metadata, and returns the reply.
     pub async fn ask(&self, intent: MetadataOp) -> Result<Reply, ControllerCommandError> {
-        let request = Request::Change(intent);
+        let request = match self.requester.clone() {
+            Some(requester) => Request::RuledChange(intent, requester),
+            None => Request::Change(intent),
+        };
         match self.send(|answered| ControllerCommand::request(request, answered)).await? {
             ControllerResponse::Change(reply) => Ok(reply),
             other => unreachable!("the reply does not match the request: {other:?}"),

@@ -106,13 +106,14 @@ impl TransactionCoordinators {
         }
     }
 
-    /// Counts the transactional ids of this node, and those with an open transaction, for the metrics.
-    pub fn counts(&self) -> (usize, usize) {
-        let mut counts = (0, 0);
+    /// Counts the transactional ids of this node and those with an open transaction, for the metrics. The third value
+    /// is the time at which the oldest open one began.
+    pub fn counts(&self) -> (usize, usize, Option<i64>) {
+        let mut counts = (0, 0, None);
         for shard in self.shards.all() {
             shard.count_unless_stalled(|state| {
-                let (all, open) = state.counts();
-                counts = (counts.0 + all, counts.1 + open);
+                let (all, starts) = state.counts();
+                counts = (counts.0 + all, counts.1 + starts.len(), starts.into_iter().chain(counts.2).min());
             });
         }
         counts

@@ -9,6 +9,7 @@ pub mod balancer;
 pub mod describe_damage;
 pub mod describe_log_dirs;
 pub mod elect_leaders;
+pub mod erase_keys;
 pub mod list_partition_reassignments;
 pub mod report_logs;
 pub mod report_sizes;

@@ -183,6 +183,7 @@ pub const TABLE: &[Api] = &[
     api!(links::sync_link::SyncLinkRequest),
     api!(replicas::describe_damage::DescribeDamageRequest),
     api!(replicas::salvage_replica::SalvageReplicaRequest),
+    api!(replicas::erase_keys::EraseKeysRequest),
 ];
 
 #[cfg(test)]

@@ -65,4 +65,6 @@ pub struct Partitions {
     pub throttles: Arc<replication_throttle::ReplicationThrottles>,
     /// The signal with which partitions wake the scrubber for a check or a repair.
     pub scrubber: Arc<wake_signal::WakeSignal>,
+    /// The signal that has the log cleaner look for work at once.
+    pub cleaner: Arc<wake_signal::WakeSignal>,
 }

@@ -73,7 +73,7 @@ pub use roles::{Following, Hosting, Importing, Leading, Tiering, Upkeep};
 pub use tiered_replica::{RemoteRecords, TierWork, TieredReplica};
 use upkeep::CleanerState;
 pub(crate) use upkeep::SalvageJob;
-pub use upkeep::{SalvageOrder, SalvageOutcome};
+pub use upkeep::{ErasureState, SalvageOrder, SalvageOutcome};
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {
@@ -279,6 +279,11 @@ impl Partition {
     /// Returns whether the topic allows dead letters (`errors.deadletterqueue.group.enable`).
     pub fn takes_dead_letters(&self) -> bool {
         self.settings.load().topic.takes_dead_letters
+    }
+
+    /// Returns the topic's validation of schema ids in keys, and in values; `None` if both are off.
+    pub fn schema_validation(&self) -> Option<[config::SchemaValidation; 2]> {
+        Some(self.settings.load().topic.schema_validation).filter(|sides| sides.iter().any(|side| side.is_on))
     }
 
     /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed

@@ -213,6 +213,11 @@ impl RemoteStore {
         self.id.load().is_some()
     }
 
+    /// Returns whether the store is the default directory, which only the first tiered topic would create.
+    pub fn is_unused_default(&self) -> bool {
+        self.at_startup.url.is_none() && !self.is_in_use()
+    }
+
     /// Returns whether the cluster has a store, and the latest check has found it.
     pub fn works(&self) -> bool {
         self.is_in_use() && self.health.lock().result == Some(Ok(()))

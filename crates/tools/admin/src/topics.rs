@@ -6,5 +6,6 @@ pub mod copy;
 pub mod deletion;
 pub mod registry_topic;
 pub mod replication;
+pub mod rules;
 pub mod stray_survey;
 pub mod tiering_survey;

@@ -1,6 +1,8 @@
 //! The spellings of a config's value. Brokers report `0.50` as `0.5`, and `compact, delete` as `compact,delete`.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use admin::topics::rules::{MESSAGE_SUFFIX, PREFIX};
 
 /// The configs in which backups, restores and links store their progress.
 pub const MARKS: [&str; 3] = [client::links::MIRROR, client::UNFINISHED_RESTORE, client::LAST_COMPLETE_BACKUP];
@@ -8,6 +10,16 @@ pub const MARKS: [&str; 3] = [client::links::MIRROR, client::UNFINISHED_RESTORE,
 /// Returns whether the config `key` is a mark, or a throttle, which belongs to a running reassignment.
 pub fn is_set_by_ottla(key: &str) -> bool {
     MARKS.contains(&key) || key.ends_with(".throttled.replicas")
+}
+
+/// Returns the configs of all brokers that hold the condition and the message of the rule `name`.
+pub fn rule_keys(name: &str) -> [String; 2] {
+    [format!("{PREFIX}{name}"), format!("{PREFIX}{name}{MESSAGE_SUFFIX}")]
+}
+
+/// Returns the names of the rules in these configs of all brokers.
+pub fn rule_names(configs: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
+    configs.keys().filter_map(|key| key.strip_prefix(PREFIX)).filter(|name| !name.ends_with(MESSAGE_SUFFIX))
 }
 
 /// Parses a whole number, also in the form `6.048e+08`, in which Helm writes large ones.
@@ -23,6 +35,7 @@ pub fn whole_number(text: &str) -> Option<i64> {
 
 /// Returns the `value` of the config `key` in a spelling that brokers accept.
 pub fn for_broker(key: &str, value: &str) -> String {
+    let value = &*admin::key_value::in_base_unit(key, value);
     whole_number(value).filter(|_| !has_names(key)).map_or_else(|| value.trim().to_owned(), |number| number.to_string())
 }
 

@@ -7,7 +7,7 @@ use admin::escape::on_one_line;
 use client::{Acl, Operation, Pattern, QuotaOwner, ResourceType};
 use serde_json::{Value, json};
 
-use crate::config_values::is_set_by_ottla;
+use crate::config_values::{is_set_by_ottla, rule_names};
 use crate::ownership::Kind;
 use crate::state::{ClusterState, Configs, TopicState};
 use crate::wanted::{Location, Settings, Wanted, WantedTopic};
@@ -31,6 +31,7 @@ pub(crate) enum Surplus {
     GroupConfig(String, String),
     Acl(Acl),
     Limit(QuotaOwner, String),
+    TopicRule(String),
 }
 
 impl Drift {
@@ -68,6 +69,7 @@ impl Drift {
             Surplus::User(name) => ("user", name.clone(), None),
             Surplus::TopicConfig(name, key) => ("topic", name.clone(), Some(key)),
             Surplus::GroupConfig(name, key) => ("group", name.clone(), Some(key)),
+            Surplus::TopicRule(name) => ("rule", name.clone(), None),
             Surplus::Acl(acl) => ("acl", acl.to_string(), None),
             Surplus::Limit(owner, key) => ("quota", quotas::describe(owner), Some(key)),
         }
@@ -109,6 +111,9 @@ pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
         for key in limits.keys().filter(|key| settings.is_none_or(|settings| !settings.contains_key(*key))) {
             add(owns.of_quota(owner), entry, Surplus::Limit(owner.clone(), key.clone()));
         }
+    }
+    for name in state.topic_rules.iter().flat_map(rule_names).filter(|name| !wanted.topic_rules.contains_key(*name)) {
+        add(owns.of_cluster(), None, Surplus::TopicRule(name.to_owned()));
     }
     found
 }

@@ -225,6 +225,10 @@ impl<'p> Execution<'p> {
                     false => self.admin.alter_quotas(owner, &limits).await,
                 }
             }
+            Action::AlterRule(_, configs) => match validate_only {
+                true => self.admin.validate_configs(&client::ConfigResource::AllBrokers, configs).await,
+                false => self.admin.alter_configs(&client::ConfigResource::AllBrokers, configs).await,
+            },
             action if validate_only && Phase::of(action) == Phase::Users => Ok(()),
             Action::CreateUser(name, _) | Action::SetPassword(name, _) => {
                 users::set_password(self.admin, name, &self.passwords[name]).await

@@ -19,10 +19,12 @@ pub enum Section {
     Acls,
     Quotas,
     Groups,
+    Rules,
 }
 
 impl Section {
-    pub const ALL: [Section; 5] = [Section::Topics, Section::Users, Section::Acls, Section::Quotas, Section::Groups];
+    pub const ALL: [Section; 6] =
+        [Section::Topics, Section::Users, Section::Acls, Section::Quotas, Section::Groups, Section::Rules];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -31,6 +33,7 @@ impl Section {
             Section::Acls => "acls",
             Section::Quotas => "quotas",
             Section::Groups => "groups",
+            Section::Rules => "rules",
         }
     }
 }
@@ -58,8 +61,12 @@ impl Export {
             Section::Acls => state.read_acls(admin).await.map(|()| entries::acls(&state)),
             Section::Quotas => self.read_quotas(admin, &mut state).await.map(|()| entries::quotas(&state)),
             Section::Groups => self.read_groups(admin, &mut state).await.map(|()| entries::groups(&state)),
-        };
-        self.sections.push((section.name(), entries?));
+            Section::Rules => state.read_topic_rules(admin).await.map(|()| entries::rules(&state)),
+        }?;
+        // Apache Kafka has no rules, so only a cluster with some gets the section.
+        if section != Section::Rules || !entries.is_empty() {
+            self.sections.push((section.name(), entries));
+        }
         for (name, configs) in state.topics.iter().map(|(name, topic)| (name, &topic.configs)).chain(&state.groups) {
             let hidden = configs.iter().filter(|(_, config)| config.value.is_none());
             self.warnings.extend(hidden.map(|(key, _)| format!("`{key}` of `{name}` is missing: the broker hides it")));

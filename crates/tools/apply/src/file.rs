@@ -9,11 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use admin::access::{acls, quotas};
+use admin::topics::rules::TopicRule;
 use client::{Acl, Operation, Pattern, Permission, ResourceType};
 use config::text_encoding::{decode_with_comments, is_hash_comment};
 use record::topic_name::check_topic_name;
 
-use crate::config_values::{self, MARKS};
+use crate::config_values::{self, MARKS, rule_keys};
 use crate::listing::INTERNAL_TOPICS;
 use crate::ownership::{Claim, Kind};
 use crate::wanted::{FileError, Location, PasswordSource, Rule, Settings, Wanted, WantedTopic, WantedUser};
@@ -26,8 +27,15 @@ pub(crate) const OWNER_KEYS: [(&str, &str); 3] =
 const ACLS_MAX: usize = 1_000_000;
 
 type EntryReader = fn(&mut Wanted, &Node) -> Result<(), FileError>;
-const SECTIONS: [(&str, EntryReader); 6] =
-    [("owns", claim), ("topics", topic), ("users", user), ("acls", acl), ("quotas", quota), ("groups", group)];
+const SECTIONS: [(&str, EntryReader); 7] = [
+    ("owns", claim),
+    ("topics", topic),
+    ("users", user),
+    ("acls", acl),
+    ("quotas", quota),
+    ("groups", group),
+    ("rules", topic_rule),
+];
 
 /// Adds the entries of the file at `path`, whose content is `bytes`, to `wanted`.
 ///
@@ -177,9 +185,17 @@ fn quota(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     if owner.properties.is_empty() {
         return Err(entry.location.error("a quota needs `user`, `client_id` or `ip`"));
     }
-    let limit = |text: &str| text.parse().ok().filter(|limit: &f64| limit.is_finite()).ok_or("expected a number");
+    let limit = |key: &str, text: &str| {
+        let number = admin::key_value::in_base_unit(key, text).parse().ok();
+        number.filter(|limit: &f64| limit.is_finite()).ok_or("expected a number")
+    };
     wanted.verbatim.extend(entry.flag("verbatim")?.then(|| Rule::Quota(owner.clone())));
-    insert(&mut wanted.quotas, owner, entry, settings(entry, "limits", |_, node| node.parse(limit))?)
+    insert(
+        &mut wanted.quotas,
+        owner,
+        entry,
+        settings(entry, "limits", |key, node| node.parse(|text| limit(key, text)))?,
+    )
 }
 
 fn group(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
@@ -187,6 +203,17 @@ fn group(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     let name = name(entry.required("name")?)?;
     wanted.verbatim.extend(entry.flag("verbatim")?.then(|| Rule::Group(name.to_owned())));
     insert(&mut wanted.groups, name.to_owned(), entry, configs(entry)?)
+}
+
+fn topic_rule(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
+    entry.check_keys(&["name", "check", "message", "delete"])?;
+    let (name, mut values) = (name(entry.required("name")?)?, [None, None]);
+    if !entry.flag("delete")? {
+        entry.required("check")?.parse(|check| TopicRule::parse(name, check, ""))?;
+        values = [Some(entry.required("check")?.text()?.trim()), entry.field("message").map(Node::text).transpose()?];
+    }
+    let settings = rule_keys(name).into_iter().zip(values.map(|value| value.map(str::to_owned)));
+    insert(&mut wanted.topic_rules, name.to_owned(), entry, settings.collect())
 }
 
 fn name(node: &Node) -> Result<&str, FileError> {

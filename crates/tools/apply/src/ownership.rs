@@ -70,12 +70,17 @@ impl Ownership {
         self.of_user(quotas::property(owner, quotas::USER))
     }
 
-    /// What is for nobody in particular, or for everybody, belongs to the owner of the cluster.
+    /// Anything that is for nobody in particular, or for everybody, belongs to the owner of the cluster.
     fn of_user(&self, user: Option<&str>) -> Option<&Location> {
         match user.filter(|user| *user != "*") {
             Some(user) => self.of(Kind::User, user),
-            None => self.find(|claim| matches!(claim, Claim::Cluster)),
+            None => self.of_cluster(),
         }
+    }
+
+    /// Returns the entry that owns the whole cluster.
+    pub fn of_cluster(&self) -> Option<&Location> {
+        self.find(|claim| matches!(claim, Claim::Cluster))
     }
 
     fn find(&self, fits: impl Fn(&Claim) -> bool) -> Option<&Location> {

@@ -12,7 +12,7 @@ use client::{Acl, ConfigOrigin, NewTopic, Permission, ResourceType};
 use record::topic_name::collision_form;
 
 use crate::change::{Action, Change, Difference};
-use crate::config_values::are_equal;
+use crate::config_values::{are_equal, rule_keys};
 use crate::drift::{self, Drift, Surplus};
 use crate::risk::Risk;
 use crate::state::{ClusterState, ConfigState, Configs, TopicState};
@@ -55,6 +55,7 @@ impl Plan {
         plan.compare_users(wanted, state, passwords);
         plan.compare_acls(wanted, state);
         plan.compare_quotas(wanted, state);
+        plan.compare_topic_rules(wanted, state);
         plan.changes.iter_mut().for_each(|change| change.is_pruning = removes_unlisted(&change.action, listed));
         // An entry with several operations has its mistake once.
         plan.conflicts.dedup();
@@ -218,6 +219,20 @@ impl Plan {
         }
     }
 
+    fn compare_topic_rules(&mut self, wanted: &Wanted, state: &ClusterState) {
+        for (name, (at, settings)) in &wanted.topic_rules {
+            let Some(present) = &state.topic_rules else { return self.refuse(at, "only Ottla has rules for topics") };
+            let changed = ["check", "message"].into_iter().zip(settings);
+            let changed = changed.filter(|(_, (key, value))| present.get(*key) != value.as_ref());
+            let differences =
+                changed.map(|(field, (key, value))| Difference::new(field, present.get(key), value.as_ref()));
+            let differences: Vec<_> = differences.collect();
+            if !differences.is_empty() {
+                self.add(at, Action::AlterRule(name.clone(), Vec::from_iter(settings.clone())), differences);
+            }
+        }
+    }
+
     fn add(&mut self, at: &Location, action: Action, differences: Vec<Difference>) {
         self.changes.push(Change { location: at.clone(), action, differences, is_pruning: false });
     }
@@ -243,6 +258,10 @@ fn with_removals(wanted: &Wanted, pruned: Vec<Drift>) -> Cow<'_, Wanted> {
             Surplus::Limit(owner, key) => {
                 wanted.quotas.entry(owner).or_insert((location, Settings::new())).1.insert(key, None);
             }
+            Surplus::TopicRule(name) => {
+                let settings = rule_keys(&name).map(|key| (key, None)).into();
+                wanted.topic_rules.insert(name, (location, settings));
+            }
             Surplus::Acl(acl) => drop(wanted.acls.insert(acl, (location, false))),
             Surplus::Topic(_) | Surplus::User(_) => unreachable!("topics and users are never pruned"),
         }
@@ -261,6 +280,7 @@ fn removes_unlisted(action: &Action, listed: &Wanted) -> bool {
         }
         Action::AlterGroup(name, changed) => lacks_any(listed.groups.get(name).map(|(_, settings)| settings), changed),
         Action::AlterQuota(owner, changed) => lacks_any(listed.quotas.get(owner).map(|(_, limits)| limits), changed),
+        Action::AlterRule(name, _) => !listed.topic_rules.contains_key(name),
         Action::DeleteAcl(acl) => !listed.acls.contains_key(acl),
         _ => false,
     }
@@ -308,6 +328,8 @@ pub(crate) enum Phase {
     AlterTopics,
     AddPartitions,
     AlterGroups,
+    /// After the topics, which were validated under the rules from before.
+    Rules,
     /// After the topics and groups, which a new ACL may hide from its author. Denials are added first and removed last,
     /// so that a permission is never without its exceptions.
     CreateDenials,
@@ -330,6 +352,7 @@ impl Phase {
             Action::AlterTopic(..) => Phase::AlterTopics,
             Action::AddPartitions(..) => Phase::AddPartitions,
             Action::AlterGroup(..) => Phase::AlterGroups,
+            Action::AlterRule(..) => Phase::Rules,
             Action::CreateAcl(Acl { resource_type: ResourceType::Cluster, .. }) => Phase::CreateClusterAcls,
             Action::DeleteAcl(Acl { resource_type: ResourceType::Cluster, .. }) => Phase::DeleteClusterAcls,
             Action::CreateAcl(Acl { permission: Permission::Deny, .. }) => Phase::CreateDenials,

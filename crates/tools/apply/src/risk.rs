@@ -46,7 +46,7 @@ impl Risk {
             Risk::MorePartitions => "new records of a key may go to another partition, and overtake older ones",
             Risk::WeakerDurability => "a failure may lose acknowledged records that would survive it now",
             Risk::Lockout => "you or the nodes may lose access to the cluster",
-            Risk::Prune => "ACLs, quotas or configs that the files own but don't list are removed",
+            Risk::Prune => "ACLs, quotas, configs or rules that the files own but don't list are removed",
         }
     }
 

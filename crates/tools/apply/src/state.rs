@@ -25,9 +25,11 @@ pub struct ClusterState {
     pub(crate) groups: BTreeMap<String, Configs>,
     /// The topics that the files don't list; none unless they own topics.
     pub(crate) unlisted_topics: Vec<String>,
-    /// Those of the owned and unlisted users as whom nodes log in.
+    /// The owned and unlisted users as whom nodes log in.
     pub(crate) users_of_nodes: BTreeSet<String>,
     pub(crate) linked: Linked,
+    /// The configs of all brokers that hold rules for topics; `None` if the cluster is one of Apache Kafka.
+    pub(crate) topic_rules: Option<BTreeMap<String, String>>,
     /// The reasons why the cluster may have more than this.
     pub warnings: Vec<String>,
 }
@@ -85,6 +87,9 @@ impl ClusterState {
         }
         if !wanted.quotas.is_empty() || owns.has_any(Kind::User) {
             state.read_quotas(admin).await?;
+        }
+        if !wanted.topic_rules.is_empty() || owns.of_cluster().is_some() {
+            state.read_topic_rules(admin).await?;
         }
         if !owns.0.is_empty() {
             state.read_owned(admin, wanted).await?;
@@ -162,6 +167,13 @@ impl ClusterState {
                 self.warnings.push(format!("the broker describes no configs of groups: {error}"));
             }
             groups => self.groups.extend(groups?),
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn read_topic_rules(&mut self, admin: &Admin) -> Result<(), RequestError> {
+        if admin.describe_node_briefly().await?.status.is_some() {
+            self.topic_rules = Some(admin::topics::rules::configs(admin).await?);
         }
         Ok(())
     }

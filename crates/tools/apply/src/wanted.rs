@@ -15,6 +15,8 @@ use crate::ownership::Ownership;
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
     pub(crate) owns: Ownership,
+    /// The configs of all brokers that hold each rule for topics, by the rule's name.
+    pub(crate) topic_rules: BTreeMap<String, (Location, Settings<String>)>,
     pub(crate) topics: BTreeMap<String, (Location, Option<WantedTopic>)>,
     pub(crate) users: BTreeMap<String, (Location, Option<WantedUser>)>,
     pub(crate) acls: BTreeMap<Acl, (Location, bool)>,

@@ -61,6 +61,7 @@ pub use nodes::{
     AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, StrayLog,
     TopicThroughput,
 };
+pub use nodes::{ErasureProgress, UnerasedReplica};
 pub use nodes::{
     NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
     StopBlocker,
@@ -183,6 +184,7 @@ impl Admin {
         validate_only: bool,
     ) -> Result<Outcomes<String, CreatedTopic>, RequestError> {
         let request = CreateTopicsRequest {
+            user: "",
             topics: topics.iter().map(creatable).collect(),
             timeout_ms: self.timeout_ms(),
             validate_only,

@@ -91,6 +91,7 @@ pub use admin::{
     UnknownClients,
 };
 pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, KeptReplicas, TopicCopy};
+pub use admin::{ErasureProgress, UnerasedReplica};
 pub use admin::{HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, TopicThroughput};
 pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use admin::{Salvage, SalvageLoss, SalvageState, SalvagedResult, TransactionAtLoss};

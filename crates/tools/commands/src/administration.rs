@@ -6,6 +6,7 @@ pub mod clients;
 pub mod cluster;
 pub mod config;
 mod coordinators;
+pub mod erase;
 pub mod events;
 pub mod export;
 pub mod group;

@@ -4,7 +4,8 @@ use std::pin::Pin;
 
 use crate::administration::cluster::recover_quorum::RecoverQuorum;
 use crate::administration::{
-    acl, apply, clients, cluster, config, events, export, group, link, quota, schema, tier, top, topic, txn, user,
+    acl, apply, clients, cluster, config, erase, events, export, group, link, quota, schema, tier, top, topic, txn,
+    user,
 };
 use crate::backup_and_restore::{backup_command, restore_command};
 use crate::command_error::CommandError;
@@ -20,6 +21,7 @@ pub enum ClientCommand {
     Topic(topic::TopicCommand),
     Produce(produce::ProduceArgs),
     Consume(consume::ConsumeArgs),
+    Erase(erase::EraseArgs),
     #[command(subcommand)]
     Group(group::GroupCommand),
     #[command(subcommand)]
@@ -63,6 +65,7 @@ impl ClientCommand {
             ClientCommand::Topic(command) => Box::pin(topic::run(command, connect, output)),
             ClientCommand::Produce(args) => Box::pin(produce::run(args, connect, output)),
             ClientCommand::Consume(args) => Box::pin(consume::run(args, connect, output)),
+            ClientCommand::Erase(args) => Box::pin(erase::run(args, connect, output)),
             ClientCommand::Group(command) => Box::pin(group::run(command, connect, output)),
             ClientCommand::Schema(command) => Box::pin(schema::run(command, connect, output)),
             ClientCommand::Txn(command) => Box::pin(txn::run(command, connect, output)),

@@ -10,7 +10,8 @@ use client::{CallError, ClientError, ConnectError, ErrorCode, GroupError, PollEr
 
 /// The hint for a change that only a group without members takes.
 pub const STOP_MEMBERS_HINT: &str = "stop the members of the group first; `ottla group describe` lists them. A member \
-                                     that was killed stays until its session ends, 45 s by default";
+                                     that was killed stays until its session ends, 45 s by default, or until `ottla \
+                                     group remove-member --all` removes it from a consumer group";
 
 /// The kind of a command's failure. Its number is the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

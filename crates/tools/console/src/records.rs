@@ -16,6 +16,7 @@ mod output;
 mod query;
 mod reading;
 mod scan;
+mod table;
 mod truncation;
 mod worker;
 
@@ -26,4 +27,5 @@ pub use output::Output;
 pub use query::{Decoding, RangeEnd, RecordQuery};
 pub use reading::{DeletedOffsets, LOCAL_START, LeaderWait, Reading, UnreadPartition};
 pub use scan::{ScanLimits, StopReason};
+pub use table::{TablePage, read_table};
 pub use worker::{Pieces, compute, search, stream};

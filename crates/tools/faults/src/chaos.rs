@@ -26,8 +26,8 @@ const DOWNTIME_MS_MAX: u64 = 1000;
 /// The delay of a late response, far below the timeouts of clients.
 const LATE: Effect = Effect::Delay(Duration::from_millis(300));
 
-/// The faults that requests meet. Lookups of offsets meet none: tests make their assertions with them, by calls that many
-/// clients don't retry.
+/// The faults that requests meet. Lookups of offsets meet none: tests make their assertions with them, by calls that
+/// many clients don't retry.
 const ON_REQUESTS: [(ApiKey, Effect); 21] = [
     (ApiKey::PRODUCE, Effect::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
     (ApiKey::PRODUCE, Effect::Refuse(ErrorCode::KAFKA_STORAGE_ERROR)),

@@ -48,6 +48,9 @@ const HEALTHY: &[(&str, u32)] = &[
     ("sum(kafka_server_brokertopicmetrics_messagesinpersec{topic='orders'})", 7),
     ("sum(kafka_server_brokertopicmetrics_totalproducerequests_total{topic='orders'})", 2),
     ("sum(kafka_server_brokertopicmetrics_totalproducerequestspersec{topic='orders'})", 2),
+    // Only followers have read the topic.
+    ("sum(kafka_server_brokertopicmetrics_bytesout_total{topic='orders'})", 0),
+    ("sum(kafka_server_brokertopicmetrics_bytesoutpersec{topic='orders'})", 0),
     // Only the leader counts a record, although three logs have it.
     ("sum(kafka_log_log_size{topic='orders'}) / sum(kafka_server_brokertopicmetrics_bytesin_total{topic='orders'})", 3),
     ("sum(kafka_log_log_size{topic='orders'}) / sum(kafka_server_brokertopicmetrics_bytesinpersec{topic='orders'})", 3),
@@ -126,7 +129,7 @@ fn assert_results(prometheus: &Prometheus, nodes: &Nodes, expected: &[(&str, u32
             // Errors and latencies need requests. This one changes no topic.
             connection.produce("missing", 0, small_batch()).unwrap_err();
             match &prometheus.query(query)[..] {
-                [series] if series["value"][1] == value.to_string() => Ok(()),
+                [series] if series["value"][1].as_str() == Some(&value.to_string()) => Ok(()),
                 found => Err(format!("`{query}` returns {found:?}, not {value}")),
             }
         });

@@ -168,7 +168,6 @@ structs! {
     SupportedFeatureKey<'static> { name, min_version, max_version }
     FinalizedFeatureKey<'static> { name, max_version_level, min_version_level }
 
-    CreateTopicsRequest<'static> { topics, timeout_ms, validate_only }
     CreatableTopic<'static> { name, num_partitions, replication_factor, assignments, configs }
     CreatableReplicaAssignment<'static> { partition_index, broker_ids }
     CreatableTopicConfig<'static> { name, value }
@@ -294,6 +293,18 @@ structs! {
     BatchIndexAndErrorMessage<'static> { batch_index, batch_index_error_message }
     LeaderIdAndEpoch { leader_id, leader_epoch }
     NodeEndpoint<'static> { node_id, host, port, rack }
+}
+
+/// Generates a request without the extension of Ottla, because `kafka-protocol` lacks it.
+impl Generate for CreateTopicsRequest<'static> {
+    fn generate(source: &mut ValueSource<'_>, version: i16) -> Self {
+        Self {
+            topics: Generate::generate(source, version),
+            timeout_ms: Generate::generate(source, version),
+            validate_only: Generate::generate(source, version),
+            user: "",
+        }
+    }
 }
 
 /// Generates a request without the extension of Ottla, because `kafka-protocol` lacks it.

@@ -13,6 +13,7 @@ use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::replication::ThrottledReplicas;
+use crate::settings::schema_validation::{STRATEGIES, SubjectStrategy};
 pub use crate::settings::topic::CleanupPolicy;
 use crate::settings::topic::{MirrorPhase, TopicConfig};
 
@@ -297,6 +298,32 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .internal()
         .no_effect("ottla topic salvage gives up damaged records, and shows them first")
         .doc("In 0.40.0, lets a leader give up damaged records that no replica has."),
+    flag(config_types::keys::KEY_SCHEMA_VALIDATION)
+        .default("false")
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.schema_validation[0].is_on, boolean(v)))
+        .doc("Refuses a key that isn't null and has no id of a schema that is registered for its subject."),
+    text("confluent.key.subject.name.strategy")
+        .default(STRATEGIES[0])
+        .one_of(&STRATEGIES)
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.schema_validation[0].strategy, Ok(SubjectStrategy::of(v))))
+        .doc("The subjects in which the validation of keys looks for a schema."),
+    flag(config_types::keys::VALUE_SCHEMA_VALIDATION)
+        .default("false")
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.schema_validation[1].is_on, boolean(v)))
+        .doc("Refuses a value that isn't null and has no id of a schema that is registered for its subject."),
+    text("confluent.value.subject.name.strategy")
+        .default(STRATEGIES[0])
+        .one_of(&STRATEGIES)
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.schema_validation[1].strategy, Ok(SubjectStrategy::of(v))))
+        .doc("The subjects in which the validation of values looks for a schema."),
     text("ottla.mirror")
         .scope(ConfigUpdateMode::RunTime)
         .internal()

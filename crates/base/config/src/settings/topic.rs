@@ -98,6 +98,8 @@ pub struct TopicConfig {
     pub takes_dead_letters: bool,
     /// `true` while the topic is being restored from a backup (`ottla.unfinished.restore`).
     pub is_being_restored: bool,
+    /// The validation of schema ids in keys, and in values (`confluent.*.schema.validation`).
+    pub schema_validation: [super::schema_validation::SchemaValidation; 2],
     pub tiering: TopicTiering,
     /// The phase of a topic that a link fills (`ottla.mirror`); `None` for other topics.
     pub mirror: Option<MirrorPhase>,
@@ -135,6 +137,7 @@ impl Default for TopicConfig {
             retention_bytes: -1,
             takes_dead_letters: false,
             is_being_restored: false,
+            schema_validation: Default::default(),
             tiering: TopicTiering::default(),
             mirror: None,
         }

@@ -126,7 +126,7 @@ impl MergedConfigValues {
 
     fn add(&mut self, key: &str, value: &str) {
         self.of_file.remove(trimmed(key));
-        self.values.insert(trimmed(key).to_owned(), without_blanks(value));
+        self.values.insert(trimmed(key).to_owned(), without_blanks(&crate::units::in_base_unit(trimmed(key), value)));
     }
 
     /// Fills the placeholders in the values of known keys. Other keys belong to plug-ins, whose secrets aren't read.

@@ -21,6 +21,9 @@ pub struct CreateTopicsRequest<'a> {
     pub timeout_ms: i32,
     /// `true` if the broker only validates the request and creates nothing.
     pub validate_only: bool,
+    /// Ottla's own: in the request of a node, the principal whose request has caused it; otherwise empty.
+    #[kafka(versions = 5.., tag = 20000)]
+    pub user: &'a str,
 }
 
 /// A topic to create.

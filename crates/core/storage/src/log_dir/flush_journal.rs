@@ -46,6 +46,14 @@ const SMALL_COMMIT_BYTES: usize = GROWTH_BYTES / 8;
 const FEW: usize = 4;
 
 impl LogDir {
+    /// Removes the files of the flush journal, which may have records that a compaction has removed since. Blocks.
+    ///
+    /// # Errors
+    /// The log directory has failed.
+    pub fn clear_flush_journal(&self) -> io::Result<()> {
+        self.flush_journal().clear()
+    }
+
     /// Makes all entries durable that were added to the flush journal so far. An error has failed the log directory.
     pub(crate) fn commit_flush_journal(self: &Arc<Self>) -> io::Result<()> {
         let mut writer = self.journal.writer.lock();

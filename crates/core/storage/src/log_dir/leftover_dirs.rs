@@ -59,6 +59,11 @@ impl LeftoverPartitionDir {
         self.name.rsplit_once('.').map_or(&self.name, |(log, _)| log)
     }
 
+    /// Returns whether this directory was or should become a log of `topic`, as far as a name that is cut tells.
+    pub fn is_of(&self, topic: &str) -> bool {
+        self.topic() == topic || (self.name.len() == leftover_names::NAME_BYTES_MAX && topic.starts_with(self.topic()))
+    }
+
     /// Returns the topic of the log that this directory once was or should become. A long name is cut.
     pub fn topic(&self) -> &str {
         self.log_name().rsplit_once('-').map_or(self.log_name(), |(topic, _)| topic)

@@ -15,6 +15,7 @@ pub mod registry;
 pub mod response_errors;
 pub mod tracker;
 pub mod traffic;
+pub mod user_totals;
 
 #[cfg(test)]
 mod tests;

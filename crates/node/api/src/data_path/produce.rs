@@ -3,7 +3,8 @@
 //!
 //! The Produce requests of one turn take these steps together:
 //! 1. [`decode`] decodes each request and checks its batches, before any lock is taken;
-//! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition;
+//! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition, and
+//!    finishes the [`schema_checks`] that need the registry;
 //! 3. [`decompress`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
 //! 4. [`append`] writes once for each partition, however many requests have batches for it;
 //! 5. [`requests`] builds a response to each request;
@@ -24,6 +25,7 @@ mod offload;
 mod pending_verifications;
 mod requests;
 mod required_acks;
+mod schema_checks;
 mod transactional;
 mod verify_transactions;
 mod wait_for_acks;
@@ -80,6 +82,7 @@ impl<'f> BatchedProduce<'f> {
         self.appends.bytes() >= gathering::BYTES_MAX
             // Such batches are appended later, and the next ones must not overtake them.
             && self.appends.verifications.is_empty()
+            && self.appends.schema_checks.is_empty()
             && !self.appends.needs_decompression()
             // A failure with `acks=0` closes the connection, so the next requests would get no responses.
             && self.requests.iter().all(|request| request.acks != 0)
@@ -116,9 +119,9 @@ impl<'f> BatchedProduce<'f> {
         }
         // Before the append: no marker would ever end a transaction in a partition that its coordinator doesn't know
         // (KIP-890).
-        if !self.appends.verifications.is_empty()
-            && !verify_transactions::complete_verification_at_once(node, &mut self.appends)
-        {
+        let awaits_coordinator = !self.appends.verifications.is_empty()
+            && !verify_transactions::complete_verification_at_once(node, &mut self.appends);
+        if awaits_coordinator || !self.appends.schema_checks.is_empty() {
             let later = |rest: Self| verify_transactions::append_when_verified(node, rest.requests, rest.appends);
             return self.append_in_two_parts(node, outbox, later).map(Some);
         }

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use api::clients::activity::registry::ConnectionRegistry;
 use api::links::LinkService;
 use api::node::SchemaRegistry;
 use arc_swap::ArcSwap;
@@ -74,6 +75,8 @@ pub struct MonitoredServices {
     pub lag: Option<LagMeter>,
     /// The transaction coordinators, whose transactions `/metrics` counts.
     pub transactions: Option<Arc<TransactionCoordinators>>,
+    /// The connections, whose traffic `/metrics` sums for each user.
+    pub connections: Option<Arc<ConnectionRegistry>>,
     /// The share partitions, whose records `/metrics` counts.
     pub queues: Option<Queues>,
     /// The schema registry, whose subjects `/metrics` counts.
@@ -184,6 +187,7 @@ impl MonitoredNode {
             loops: serving.map_or(&no_loops, |serving| &serving.loops),
             coordinators: serving.and_then(|serving| serving.coordinators.as_deref()),
             transactions: serving.and_then(|serving| serving.transactions.as_deref()),
+            users: serving.and_then(|serving| Some(serving.connections.as_ref()?.user_totals())).unwrap_or_default(),
             lag: &lag,
             queues: &queues,
             registry: serving.and_then(|serving| serving.registry.as_ref()?.figures()),
@@ -373,6 +377,7 @@ mod tests {
             coordinators: None,
             lag: None,
             transactions: None,
+            connections: None,
             queues: None,
             registry: None,
             remote_store: None,

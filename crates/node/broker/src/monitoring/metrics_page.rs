@@ -37,7 +37,7 @@ use wire::ApiKey;
 use super::queue_metrics::{self, QueueFigures};
 use super::{
     backup_metrics, balancer_metrics, lag_metrics, link_metrics, quorum_metrics, registry_metrics, replica_metrics,
-    tiering_metrics, transaction_metrics,
+    tiering_metrics, transaction_metrics, user_metrics,
 };
 
 /// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
@@ -65,6 +65,8 @@ pub struct MetricsScrapeSources<'s> {
     /// The figures of the schema registry; `None` unless the node serves it.
     pub registry: Option<RegistryFigures>,
     pub remote_store: Option<&'s RemoteStore>,
+    /// The traffic of each user.
+    pub users: api::clients::activity::user_totals::UserTotals,
     /// The figures of the links to other clusters.
     pub links: Vec<LinkFigures>,
     /// The encrypted listeners, whose certificates have metrics.
@@ -101,7 +103,8 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     followers(&mut text, metrics);
     groups(&mut text, metrics, of);
     lag_metrics::write(&mut text, of.lag);
-    transaction_metrics::write(&mut text, of.transactions);
+    transaction_metrics::write(&mut text, of.transactions, metrics.clock.now_ms());
+    user_metrics::write(&mut text, &of.users);
     queue_metrics::write(&mut text, of.queues);
     registry_metrics::write(&mut text, of.registry);
     of.remote_store.inspect(|store| tiering_metrics::write(&mut text, store, of.view));
@@ -512,7 +515,7 @@ type SummedValue = ((&'static str, &'static str), MetricType, &'static str, fn(&
 /// The name, type and help text of a metric, with the function that returns its value for a partition.
 type PartitionValue = (&'static str, MetricType, &'static str, fn(&Partition) -> i128);
 
-const SUMMED: [SummedValue; 9] = [
+const SUMMED: [SummedValue; 10] = [
     (("ottla_topic_records_in_total", "ottla_partition_records_in_total"), Counter, "Records appended.", |one| {
         one.traffic().records_in.value().into()
     }),
@@ -539,6 +542,12 @@ const SUMMED: [SummedValue; 9] = [
         Counter,
         "Bytes of records that fetches returned.",
         |one| one.traffic().bytes_out().into(),
+    ),
+    (
+        ("ottla_topic_consumed_bytes_total", "ottla_partition_consumed_bytes_total"),
+        Counter,
+        "Bytes of records that fetches returned to consumers, without those to followers.",
+        |one| one.traffic().bytes_consumed().into(),
     ),
     (
         ("ottla_topic_cold_bytes_total", "ottla_partition_cold_bytes_total"),

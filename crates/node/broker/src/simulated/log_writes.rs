@@ -58,6 +58,7 @@ pub fn compact(view: &View, appender: &FollowerAppender, rng: &Rng) -> bool {
         freshness: Arc::default(),
         throttle: Throttle::default(),
         stop: StopSignal::default(),
+        wake: Arc::default(),
         threads: Mutex::default(),
     };
     cleaner.clean_dirtiest(&settings, &mut Vec::new())

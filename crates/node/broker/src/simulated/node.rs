@@ -79,6 +79,7 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
         remote_store: replication.remote_store,
         throttles: replication.throttles,
         scrubber: replication.scrubber,
+        cleaner: Arc::default(),
     };
     Arc::new(Node {
         clients: Clients::new(&config, &clock),

@@ -86,6 +86,7 @@ fn cleaner_threads(node: &Node) -> io::Result<CleanerThreads> {
         freshness: Arc::clone(node.cluster.peers.freshness()),
         throttle: Throttle::default(),
         stop: StopSignal::default(),
+        wake: Arc::clone(&node.partitions.cleaner),
         threads: Mutex::default(),
     })
 }

@@ -120,6 +120,7 @@ impl ControllerThread {
         let probe_targets = watch::Sender::new(driver.controller.probe_targets());
         let balancer = watch::Sender::new(driver.controller.balancer());
         let control = MetadataControlHandle {
+            requester: None,
             to_controller: Some(orders.clone()),
             client_places: Arc::new(Semaphore::new(CLIENTS_MAX)),
             probe_targets: probe_targets.subscribe(),
@@ -350,8 +351,11 @@ impl ControllerLoop {
         }
         // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they
         // free space. With other brokers, these may have room.
-        let makes_logs =
-            matches!(request, Request::Change(MetadataOp::CreateTopics(_) | MetadataOp::CreatePartitions(_)));
+        let makes_logs = matches!(
+            request,
+            Request::Change(intent) | Request::RuledChange(intent, _)
+                if matches!(intent, MetadataOp::CreateTopics(_) | MetadataOp::CreatePartitions(_))
+        );
         let is_own = |broker: &Arc<Broker>| broker.id == self.driver.broker;
         if makes_logs && self.driver.controller.quorum().image().brokers().all(is_own) {
             self.driver.dirs.check_new_logs()?;

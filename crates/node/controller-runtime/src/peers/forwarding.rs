@@ -107,11 +107,16 @@ impl Peers {
     ///
     /// # Errors
     /// NOT_CONTROLLER if no active controller could be reached in time.
-    pub async fn create_topics(&self, creation: &CreateTopics) -> Result<Vec<(String, KafkaError)>, ErrorCode> {
+    pub async fn create_topics(
+        &self,
+        creation: &CreateTopics,
+        user: Option<&str>,
+    ) -> Result<Vec<(String, KafkaError)>, ErrorCode> {
         let request = CreateTopicsRequest {
             topics: creation.topics.iter().map(|topic| creatable(topic, creation.defaults)).collect(),
             timeout_ms: i32::try_from(self.0.client_timeout.as_millis()).unwrap_or(i32::MAX),
             validate_only: creation.validate_only,
+            user: user.unwrap_or_default(),
         };
         let deadline = Instant::now() + self.0.client_timeout;
         loop {

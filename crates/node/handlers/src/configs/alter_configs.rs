@@ -10,6 +10,7 @@ use std::sync::Arc;
 use access::Operation;
 use api::call::{Call, HandlerResult};
 use api::node::Node;
+use api::topic_rules::requester;
 use config::dynamic;
 use controller_runtime::peers::ForwardedClient;
 use metadata::ConfigResource;
@@ -190,7 +191,8 @@ impl ConfigAlteration {
         if !self.node.cluster.quorum.state().is_active {
             return self.node.cluster.peers.alter_configs(&self.for_controller, &self.client).await;
         }
-        let decided = self.node.cluster.control.alter_configs(self.for_controller.clone()).await;
+        let control = self.node.cluster.control.clone().ruled(requester(&self.node, self.client.principal.as_str()));
+        let decided = control.alter_configs(self.for_controller.clone()).await;
         let decided = decided.map_err(|error| KafkaError::new(error.code(), error.to_string()))?;
         let AlterConfigs { resources, replace, validate_only, .. } = &self.for_controller;
         let made = resources.iter().zip(&decided).filter(|(_, alteration)| alteration.result.is_ok() && !validate_only);

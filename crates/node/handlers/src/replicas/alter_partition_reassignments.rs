@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use api::call::{Call, HandlerResult, Responder};
+use api::topic_rules::requester;
 use metadata::decide::{MAX_PARTITIONS_PER_BATCH, ReassignReplicas, Reassignment, ReassignmentOutcome};
 use metadata::{Image, MetadataOp, Reply};
 use net::Outbox;
@@ -33,7 +34,8 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, 
     };
     let chooses_factor = request.chooses_replication_factor;
     let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor, chooses_factor });
-    let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
+    let control = call.node.cluster.control.within(request.timeout_ms).ruled(requester(call.node, &call.user()));
+    let responder = call.responder();
     HandlerResult::later(async move {
         let results = match control.ask(intent).await {
             Ok(Reply::ReassignReplicas(outcomes)) => Ok(outcomes),

@@ -2,12 +2,16 @@
 
 use std::sync::Arc;
 
+use access::{Operation, Resource};
 use api::call::{Call, HandlerResult, Responder};
 use api::listener_view::ListenerClusterView;
 use api::node::{Node, RegistryReply, RegistryResult};
+use api::registered_ids;
 use config::RegistryConfig;
 use net::Outbox;
 use record::PartitionIndex;
+use record::framing::SchemaId;
+use security::listeners::audience::ListenerAudience;
 use wire::messages::schema_registry::{SchemaRegistryRequest, SchemaRegistryResponse};
 use wire::{ErrorCode, KafkaError};
 
@@ -19,7 +23,9 @@ pub fn handle(call: &Call<'_>, request: SchemaRegistryRequest<'_>, outbox: &mut 
         return HandlerResult::Done;
     }
     let (responder, listener) = (call.responder(), call.connection.listener);
-    let reply = if call.node.config.registry.is_enabled {
+    let reply = if request.method == registered_ids::SUBJECTS_METHOD {
+        subjects_for_node(call, request.target)
+    } else if call.node.config.registry.is_enabled {
         Arc::clone(&call.node.registry).serve(call.node, &request, call.authorization())
     } else {
         let message = format!("the schema registry is switched off by {}=false", RegistryConfig::ENABLE);
@@ -38,6 +44,17 @@ pub fn handle(call: &Call<'_>, request: SchemaRegistryRequest<'_>, outbox: &mut 
             })
         }
     }
+}
+
+/// Returns the subjects of the id `target` to another node, which validates records.
+fn subjects_for_node(call: &Call<'_>, target: &str) -> RegistryReply {
+    let is_for_nodes = call.node.cluster.peer_admission.audience(call.connection.listener) != ListenerAudience::Clients;
+    let allowed = call.authorization().check(Operation::ClusterAction, Resource::CLUSTER).is_ok() && is_for_nodes;
+    let Some(id) = SchemaId::parse(target).filter(|_| allowed) else {
+        return RegistryReply::Now(Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED.into()));
+    };
+    let node = Arc::clone(call.node);
+    RegistryReply::Later(Box::pin(async move { registered_ids::response_here(&node, id).await }))
 }
 
 /// Writes `result`. An error comes with the address of the leader, so that clients need no permission on the topic.

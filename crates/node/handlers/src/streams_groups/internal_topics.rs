@@ -59,8 +59,8 @@ pub(super) fn prepare(call: &Call<'_>, missing: &[InternalTopic]) -> Result<Vec<
 }
 
 /// Creates the `topics`. If that takes long, it continues after the return, and the next heartbeat shows the result.
-pub(super) async fn create(node: Arc<Node>, topics: Vec<NewTopic>) -> Result<(), InternalTopicsError> {
-    let creation = tokio::task::spawn_local(async move { topic_creation::create(&node, topics).await });
+pub(super) async fn create(node: Arc<Node>, topics: Vec<NewTopic>, user: String) -> Result<(), InternalTopicsError> {
+    let creation = tokio::task::spawn_local(async move { topic_creation::create(&node, topics, Some(&user)).await });
     let Ok(Ok(mut failures)) = tokio::time::timeout(WAIT_MAX, creation).await else { return Ok(()) };
     // The heartbeat of another member was faster.
     failures.retain(|failure| failure.error.code != ErrorCode::TOPIC_ALREADY_EXISTS);

@@ -61,12 +61,12 @@ fn authorize(call: &Call<'_>, request: &StreamsGroupHeartbeatRequest<'_>) -> Res
 /// Creates the missing internal topics. The status in the response says why that has failed, if so.
 fn create_topics_then_respond(call: &Call<'_>, ran: CoordinatorStepResult<StreamsHeartbeatResponse>) -> HandlerResult {
     let prepared = internal_topics::prepare(call, &ran.value.missing_topics);
-    let (node, responder) = (Arc::clone(call.node), call.responder());
+    let (node, responder, user) = (Arc::clone(call.node), call.responder(), call.user());
     let waiting = WaitingRequestTimer::begin(ApiKey(call.header.api_key));
     HandlerResult::later(async move {
         let mut committed = ran.committed().await;
         if let Ok(response) = &mut committed
-            && let Err(error) = async { internal_topics::create(node, prepared?).await }.await
+            && let Err(error) = async { internal_topics::create(node, prepared?, user).await }.await
             && let Some(status) = response.statuses.iter_mut().find(|it| it.code == StatusCode::MissingInternalTopics)
         {
             status.detail = format!("{}; {error}", status.detail);

@@ -99,7 +99,10 @@ impl DescribedReplica {
 }
 
 async fn stored_logs(node: &Node) -> Result<Vec<StoredLog>, KafkaError> {
-    let ids = store_calls::for_each(node, [()], |store, ()| StoredLog::ids(store)).await?;
+    let ids = match store_calls::for_each(node, [()], |store, ()| StoredLog::ids(store)).await {
+        Err(_) if node.partitions.remote_store.is_unused_default() => Vec::new(),
+        ids => ids?,
+    };
     Ok(store_calls::for_each(node, ids.concat(), StoredLog::read).await?.into_iter().flatten().collect())
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api::call::{Call, HandlerResult};
 use api::node::Node;
+use api::topic_rules::requester;
 use controller_runtime::control::{on_behalf_of, present_user};
 use controller_runtime::peers::decision;
 use metadata::MetadataOp;
@@ -70,7 +71,9 @@ pub async fn commit(node: &Node, intent: &CopyTopic) -> Result<(), KafkaError> {
 }
 
 async fn decide(node: &Node, intent: CopyTopic) -> Result<(), KafkaError> {
-    let reply = node.cluster.control.ask(MetadataOp::CopyTopic(intent)).await;
+    // An undelete only gives back what was there.
+    let requester = present_user().filter(|_| !intent.is_undelete).and_then(|user| requester(node, &user));
+    let reply = node.cluster.control.clone().ruled(requester).ask(MetadataOp::CopyTopic(intent)).await;
     reply.map(drop).map_err(|error| KafkaError::new(error.code(), error.to_string()))
 }
 

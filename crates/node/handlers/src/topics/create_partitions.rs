@@ -5,6 +5,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use api::call::{Call, HandlerResult};
 use api::node::Node;
+use api::topic_rules::requester;
 use metadata::decide::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult, has_outlived_a_quorum};
 use net::Outbox;
 use record::BrokerId;
@@ -41,7 +42,8 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
         }
     }
     let mut creation = CreatePartitions { topics, unfit: Vec::new(), validate_only: request.validate_only };
-    let (responder, control) = (call.responder(), call.node.cluster.control.within(request.timeout_ms));
+    let control = call.node.cluster.control.within(request.timeout_ms).ruled(requester(call.node, &call.user()));
+    let responder = call.responder();
     let node = Arc::clone(call.node);
     HandlerResult::later(async move {
         refused.extend(refuse_beside_strays(&node, &mut creation.topics).await);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use api::call::{Call, HandlerResult, Responder};
 use api::node::Node;
+use api::topic_rules::requester;
 use config::describe::{ConfigLayers, DescribedConfig};
 use controller_runtime::control::ControllerCommandError;
 use controller_runtime::peers::is_client_id;
@@ -55,7 +56,9 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
     // Another node asks again. Its request must not wait here, because those of joining nodes would queue behind it.
     let is_too_early = is_client_id(call.client_id) && call.node.cluster.peers.first_nodes().are_awaited();
     let (responder, node) = (call.responder(), Arc::clone(call.node));
-    let control = node.cluster.control.within(request.timeout_ms);
+    let user = if is_of_node { request.user.to_owned() } else { call.user() };
+    let requester = Some(user).filter(|user| !user.is_empty()).and_then(|user| requester(&node, &user));
+    let control = node.cluster.control.within(request.timeout_ms).ruled(requester);
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
         let results = if is_too_early {

@@ -176,7 +176,10 @@ impl FetchRequester {
 
     /// Counts the bytes of records that a response to this sender has for `partition`.
     pub fn count_sent(&self, partition: &Arc<Partition>, bytes: u64) {
-        partition.traffic().fetched(bytes);
+        match self {
+            FetchRequester::Follower(_) => partition.traffic().replicated(bytes),
+            _ => partition.traffic().consumed(bytes),
+        }
         if let FetchRequester::Follower(follower) = self
             && follower.is_throttled(partition)
         {

@@ -25,6 +25,7 @@ use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::stop_signal::StopSignal;
 use crate::view::View;
+use crate::wake_signal::WakeSignal;
 use log_selection::CompactionCandidate;
 
 /// The running threads of the log cleaner.
@@ -50,6 +51,8 @@ pub struct Cleaner {
     pub throttle: Throttle,
     /// The signal that ends the threads.
     pub stop: StopSignal,
+    /// The signal that ends the pause of the first thread, because an erasure waits.
+    pub wake: Arc<WakeSignal>,
     /// The running threads. The first one starts the others when `log.cleaner.threads` demands them.
     pub threads: Mutex<Vec<JoinHandle<()>>>,
 }
@@ -80,6 +83,7 @@ impl CleanerThreads {
     /// are closed.
     pub fn stop(self) {
         self.0.stop.set();
+        self.0.wake.wake();
         loop {
             // The first thread may just have started another one.
             let thread = self.0.lock_threads().pop();
@@ -117,7 +121,7 @@ impl Cleaner {
         // The logs that could not be compacted just now, because they are copied for example. The others come first.
         let mut postponed = Vec::new();
         let mut next_sealing = Duration::ZERO;
-        while !self.stop.wait(pause) {
+        while self.rest(index, pause) {
             let settings = effective_settings::cleaner_settings(
                 &self.settings,
                 self.published.load().image().as_ref(),
@@ -142,6 +146,14 @@ impl Cleaner {
                 pause = settings.backoff.max(BACKOFF_MIN);
             }
         }
+    }
+
+    /// Lets the thread `index` pause. Returns `false` if it has to end.
+    fn rest(&self, index: usize, pause: Duration) -> bool {
+        if index == 0 {
+            self.wake.wait(pause);
+        }
+        !self.stop.wait(if index == 0 { Duration::ZERO } else { pause })
     }
 
     /// Seals the active segments that `max.compaction.lag.ms` demands to be compacted.

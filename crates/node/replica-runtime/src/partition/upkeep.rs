@@ -2,6 +2,7 @@
 
 mod cleaner_state;
 mod copy_source;
+mod erasure;
 mod salvage_order;
 
 use std::time::Duration;
@@ -14,6 +15,7 @@ use storage::{
 
 use super::Upkeep;
 pub(super) use cleaner_state::CleanerState;
+pub use erasure::ErasureState;
 pub(crate) use salvage_order::SalvageJob;
 pub use salvage_order::{SalvageOrder, SalvageOutcome};
 
@@ -44,7 +46,9 @@ impl<'a> Upkeep<'a> {
         let compacted_to = self.0.dir.checkpoints().compacted_to(&self.0.reader.log_name())?;
         // Up to the last stable offset: a record that may still be aborted or truncated must not replace an older one.
         let end = self.0.last_stable().offset.min(self.0.mirror_compaction_limit());
-        self.0.reader.dirty_part(compacted_to, end, &self.compaction_rules(), now)
+        let part = self.0.reader.dirty_part(compacted_to, end, &self.compaction_rules(), now)?;
+        let is_ordered = part.start < self.ordered_to() && self.ordered_to() <= part.end;
+        Ok(if is_ordered { DirtyLogRange { overdue_ms: i64::MAX, ..part } } else { part })
     }
 
     /// Seals the active segment if it has a record that is older than `max.compaction.lag.ms` at the time `now`. No

@@ -193,7 +193,7 @@ impl HostedSharePartition {
                 deliveries.add(member, sent, &batches, listing.is_verified);
                 deliveries.last_sent =
                     listing.position(last).map(|position| (position, listing.batches[last].offsets.end));
-                self.partition.traffic().fetched(batches.len.into());
+                self.partition.traffic().consumed(batches.len.into());
                 return PartitionAttempt::Acquired(AcquiredRecords { batches, acquired });
             }
         }

@@ -1,4 +1,4 @@
-//! The removal of groups, of their offsets in a topic, and of static members.
+//! The removal of groups, of their offsets in a topic, and of members.
 
 use client::{Admin, AnyGroup, ErrorCode, GroupMember, MemberToRemove, Offset, Operation, Refusal, TopicPartition};
 
@@ -80,25 +80,54 @@ pub async fn delete_offsets(stored: &StoredOffsets, topic: &str, admin: &Admin) 
     refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 
-/// Returns the member of `group` whose `group.instance.id` is `instance`.
+/// The members of a group that are to be removed.
+#[derive(Clone, Copy, Debug)]
+pub enum MemberChoice<'a> {
+    /// The static member with this `group.instance.id`.
+    Instance(&'a str),
+    /// The member with this member id.
+    Member(&'a str),
+    /// All members.
+    All,
+}
+
+/// Returns the members of `group` that `choice` names.
 ///
 /// # Errors
 /// The group has no such member, its type knows no removal of members, or a broker did not respond.
-pub async fn static_member(group: &str, instance: &str, admin: &Admin) -> Result<GroupMember, GroupChangeError> {
+pub async fn members(
+    group: &str,
+    choice: MemberChoice<'_>,
+    admin: &Admin,
+) -> Result<Vec<GroupMember>, GroupChangeError> {
     let members = match admin.describe_any_groups(&[group]).await?.remove(0).1? {
         AnyGroup::Consumer(description) => description.members,
         other => return Err(GroupChangeError::OtherType { group: group.to_owned(), type_name: other.type_name() }),
     };
-    let message = Some(format!("it has no member with the instance id `{instance}`"));
-    let found = members.into_iter().find(|member| member.instance_id.as_deref() == Some(instance));
-    found.ok_or_else(|| group_refusal(group, ErrorCode::UNKNOWN_MEMBER_ID, message).into())
+    let (found, wanted) = match choice {
+        MemberChoice::All => return Ok(members),
+        MemberChoice::Member(id) => (members.into_iter().find(|one| one.member_id == id), format!("the id `{id}`")),
+        MemberChoice::Instance(id) => {
+            (members.into_iter().find(|one| one.instance_id.as_deref() == Some(id)), format!("the instance id `{id}`"))
+        }
+    };
+    let message = Some(format!("it has no member with {wanted}"));
+    Ok(vec![found.ok_or_else(|| group_refusal(group, ErrorCode::UNKNOWN_MEMBER_ID, message))?])
 }
 
-/// Removes the static member `instance` from `group`, so that the other members get its partitions at once.
+/// Removes `members` from `group` before their sessions end. One that has left meanwhile counts as removed.
 ///
 /// # Errors
 /// The broker refused or did not respond.
-pub async fn remove_static_member(group: &str, instance: &str, admin: &Admin) -> Result<(), GroupChangeError> {
-    let removed = admin.remove_members(group, &[MemberToRemove::Instance(instance.to_owned())], "").await?;
-    Ok(removed.into_iter().try_for_each(|(_, done)| done)?)
+pub async fn remove_members(group: &str, members: &[GroupMember], admin: &Admin) -> Result<(), GroupChangeError> {
+    let named = |one: &GroupMember| match &one.instance_id {
+        Some(instance) => MemberToRemove::Instance(instance.clone()),
+        None => MemberToRemove::Member(one.member_id.clone()),
+    };
+    if members.is_empty() {
+        return Ok(());
+    }
+    let removed = admin.remove_members(group, &Vec::from_iter(members.iter().map(named)), "").await?;
+    let mut refusals = removed.into_iter().filter_map(|(_, done)| done.err());
+    refusals.find(|refusal| refusal.code != ErrorCode::UNKNOWN_MEMBER_ID).map_or(Ok(()), |refusal| Err(refusal.into()))
 }

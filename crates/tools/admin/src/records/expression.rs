@@ -1,43 +1,31 @@
 //! Expressions over records in the Common Expression Language (CEL), for filters and columns (ADR 40).
 //!
-//! Crate `cel` parses and evaluates. `analysis` refuses what could cost more than the size of a record times that of
-//! the expression, and `variables` builds only the fields that an expression reads.
+//! Crate `expression` checks and evaluates them, and `variables` builds only the fields that an expression reads.
 
-mod analysis;
-mod arithmetic;
 mod failures;
 mod stored_field;
 mod variables;
 
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, LazyLock};
-use std::thread;
 
-use cel::extractors::This;
-use cel::{Context, Env, IdedExpr, Value};
+use cel::Value;
 use client::{RecordFilter, RecordParts};
+use expression::{CheckedExpression, Dialect};
 
 use crate::invalid_input::InvalidInput;
 use crate::json_layout;
-use analysis::Analysis;
 pub use failures::ExpressionFailures;
 use stored_field::stored_field;
 
-/// The length of the longest expression, in bytes.
-const BYTES_MAX: usize = 4_000;
-/// The deepest nesting of parentheses and calls.
-const NESTING_MAX: u16 = 16;
-/// The stack of the parser, which descends once for each operator of a chain.
-const PARSER_STACK_BYTES: usize = 256 << 20;
-
-static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(arithmetic::environment()));
+const DIALECT: Dialect = Dialect {
+    variables: &variables::NAMES,
+    main_variable: "value",
+    example: r#"value.total > 800 && !(key == "a" || has(headers.test))"#,
+};
 
 /// A checked expression over the records of one topic.
 pub struct Expression {
-    tree: IdedExpr,
-    analysis: Arc<Analysis>,
-    /// `false` if the value is never a Boolean.
-    may_be_true: bool,
+    checked: CheckedExpression,
     topic: String,
 }
 
@@ -58,18 +46,8 @@ impl Expression {
     /// # Errors
     /// The text is no CEL, has an unknown name, or may cost too much.
     pub fn parse(text: &str, topic: &str) -> Result<Expression, InvalidInput> {
-        if text.len() > BYTES_MAX {
-            return Err(InvalidInput::new(format!("an expression has at most {BYTES_MAX} bytes")));
-        }
-        let checked = || {
-            let mut tree = syntax_tree(text)?;
-            let (analysis, may_be_true) = (Arc::new(Analysis::of(&tree)?), analysis::may_be_true(&tree));
-            arithmetic::mix_numbers(&mut tree);
-            Ok(Expression { tree, analysis, may_be_true, topic: topic.to_owned() })
-        };
-        let parser = thread::Builder::new().name("expression".to_owned()).stack_size(PARSER_STACK_BYTES);
-        let parsed = thread::scope(|scope| parser.spawn_scoped(scope, checked).ok()?.join().ok());
-        parsed.unwrap_or_else(|| Err(InvalidInput::new("the parser has failed")))
+        let checked = CheckedExpression::parse(text, &DIALECT).map_err(InvalidInput::new)?;
+        Ok(Expression { checked, topic: topic.to_owned() })
     }
 
     /// Returns `filter` with the further demand that this expression is true. A record for which it fails, such as
@@ -79,7 +57,7 @@ impl Expression {
     /// # Errors
     /// The expression can't be true, such as a number.
     pub fn added_to(self, filter: RecordFilter, failures: &ExpressionFailures) -> Result<RecordFilter, InvalidInput> {
-        if !self.may_be_true {
+        if !self.checked.may_be_true() {
             return Err(InvalidInput::new(r#"a condition is expected, such as value.status == "paid""#));
         }
         // An evaluation changes nothing.
@@ -99,7 +77,7 @@ impl Expression {
     pub fn value_for(&self, record: &RecordParts<'_>) -> Option<ExpressionValue> {
         let value = variables::to_json(&self.evaluate(record)?.ok()?);
         let may_be_rounded = value.is_f64() || value.is_array() || value.is_object();
-        Some(match (may_be_rounded.then(|| stored_field(&self.tree, record)).flatten(), value) {
+        Some(match (may_be_rounded.then(|| stored_field(self.checked.tree(), record)).flatten(), value) {
             (Some(stored), _) => ExpressionValue::Json(json_layout::compact(stored.get())),
             (None, serde_json::Value::String(text)) => ExpressionValue::Text(text),
             (None, serde_json::Value::Null) => ExpressionValue::Null,
@@ -109,30 +87,8 @@ impl Expression {
 
     /// Returns `None` if the record has too many values.
     fn evaluate(&self, record: &RecordParts<'_>) -> Option<cel::ResolveResult> {
-        let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
-        for (name, wanted) in &self.analysis.variables.fields {
-            context.add_variable_from_value(name, variables::value_of(name, wanted, &self.topic, record)?);
-        }
-        if !self.analysis.patterns.is_empty() {
-            // The function of the library would compile its pattern for each record.
-            let analysis = Arc::clone(&self.analysis);
-            let matches =
-                move |This(text): This<Arc<String>>, pattern: Arc<String>| analysis.patterns[&*pattern].is_match(&text);
-            context.add_function("matches", matches).expect("the library is built without regular expressions");
-        }
-        Some(context.resolve(&self.tree))
+        self.checked.evaluate(|name, wanted| variables::value_of(name, wanted, &self.topic, record))
     }
-}
-
-fn syntax_tree(text: &str) -> Result<IdedExpr, InvalidInput> {
-    let parser = ENVIRONMENT.parser().max_recursion_depth(NESTING_MAX).error_recovery_limit(1);
-    parser.enable_optional_syntax(false).parse(text).map_err(|errors| {
-        let (column, reason) = errors.errors.first().map_or((1, ""), |first| (first.pos.1.max(1), &first.msg));
-        let reason = reason.trim_start_matches("Syntax error: ").split(" expecting ").next().unwrap_or_default();
-        let reason = if reason.contains("ParseError {") { "too deep a nesting" } else { reason };
-        let example = r#"value.total > 800 && !(key == "a" || has(headers.test))"#;
-        InvalidInput::new(format!("{reason} at character {column}; CEL is expected, such as {example}"))
-    })
 }
 
 /// Returns advice if `field`, a condition `PATH=VALUE`, looks like an expression, and so probably matches nothing.

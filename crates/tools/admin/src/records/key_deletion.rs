@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::{
-    Admin, BatchReaderConfig, BoxedFuture, Client, Delivered, ErrorCode, Header, Isolation, OffsetSpec, Operation,
-    Producer, ProducerRecord, Refusal, RequestError, SendError, Topic, TopicConfig,
+    Admin, BatchReader, BatchReaderConfig, BoxedFuture, Client, Delivered, ErrorCode, Header, Isolation, OffsetSpec,
+    Operation, Producer, ProducerRecord, Refusal, RequestError, SendError, Topic, TopicConfig,
 };
 
 use crate::schemas::{Registry, Side};
@@ -25,7 +25,7 @@ pub use search::StoredKey;
 pub use wanted::{WantedKey, is_same_json};
 
 /// The settings of the search. It reads open and aborted transactions too, because most consumers do.
-const READER: BatchReaderConfig = BatchReaderConfig {
+pub(super) const READER: BatchReaderConfig = BatchReaderConfig {
     isolation: Isolation::ReadUncommitted,
     timeout: Duration::from_secs(20),
     retry_time: Duration::from_secs(5),
@@ -61,8 +61,7 @@ impl KeyDeletion {
             let configs = visible_configs(&admin, &topic.name).await?;
             let configs = configs.as_deref().map(TopicConfigs);
             configs.map_or(Ok(()), |configs| check_configs(&topic.name, configs))?;
-            let found = search::find(&mut reader, registry, keys).await?;
-            key_types::check(registry, keys, &found).await?;
+            let found = find(&mut reader, registry, keys).await?;
             let matched: BTreeSet<usize> = found.iter().flat_map(|stored| &stored.matches).copied().collect();
             let missing = keys.iter().enumerate().filter(|(index, _)| !matched.contains(index));
             let missing = missing.map(|(_, key)| key.clone()).collect();
@@ -138,6 +137,16 @@ impl KeyDeletion {
         }
         Ok(notes)
     }
+}
+
+/// Returns the stored forms of `keys` in the topic of `reader`, sorted by partition.
+pub(super) async fn find(
+    reader: &mut BatchReader,
+    registry: &Registry,
+    keys: &[WantedKey],
+) -> Result<Vec<StoredKey>, KeyDeletionError> {
+    let found = search::find(reader, registry, keys).await?;
+    key_types::check(registry, keys, &found).await.map(|()| found)
 }
 
 /// Refuses the topics that the cluster itself writes, and a user who may not read or write.

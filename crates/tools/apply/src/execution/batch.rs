@@ -34,8 +34,8 @@ pub fn split(changes: &[Change], indexes: impl IntoIterator<Item = usize>) -> Ve
 fn record_count(change: &Change) -> usize {
     let partitions = match (&change.action, Phase::of(&change.action)) {
         (_, Phase::CreateClusterAcls | Phase::DeleteClusterAcls) => return 0,
-        // Each user and each quota has a request of its own.
-        (_, Phase::Users | Phase::Quotas) => return RECORDS_MAX,
+        // Each user, quota and rule has a request of its own.
+        (_, Phase::Users | Phase::Quotas | Phase::Rules) => return RECORDS_MAX,
         (Action::CreateTopic(topic), _) => topic.partitions.unwrap_or(DEFAULT_PARTITIONS),
         (Action::AddPartitions(_, count), _) => *count,
         _ => 0,

@@ -6,7 +6,7 @@ use admin::access::{acls, quotas};
 use client::{Acl, Operation, Pattern, Permission, ResourceType};
 use serde_json::{Map, Value, json};
 
-use crate::config_values::is_set_by_ottla;
+use crate::config_values::{is_set_by_ottla, rule_keys, rule_names};
 use crate::file::{OWNER_KEYS, resource_key};
 use crate::state::{ClusterState, Configs};
 use crate::wanted::Rule;
@@ -70,6 +70,16 @@ pub fn groups(state: &ClusterState) -> Vec<Entry> {
         .iter()
         .filter_map(|(name, own)| Some(marked(vec![("name", json!(name)), configs(own)?], &Rule::Group(name.clone()))));
     entries.collect()
+}
+
+pub fn rules(state: &ClusterState) -> Vec<Entry> {
+    let Some(configs) = &state.topic_rules else { return Vec::new() };
+    let entry = |name: &str| {
+        let values = ["check", "message"].into_iter().zip(rule_keys(name));
+        let values = values.filter_map(|(field, key)| Some((field, json!(configs.get(&key)?))));
+        [("name", json!(name))].into_iter().chain(values).collect()
+    };
+    rule_names(configs).map(entry).collect()
 }
 
 /// Adds `verbatim` to the entry of a rule with an odd name, so that another cluster gets the rule too.

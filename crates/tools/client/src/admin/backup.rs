@@ -82,7 +82,7 @@ impl Admin {
         validate_only: bool,
     ) -> Result<(TopicId, BTreeMap<String, String>), RequestError> {
         let topics = vec![creatable(topic)].into();
-        let request = CreateTopicsRequest { topics, timeout_ms: self.timeout_ms(), validate_only };
+        let request = CreateTopicsRequest { topics, timeout_ms: self.timeout_ms(), validate_only, user: "" };
         let frame = self.client.any_connection().await?.call(&request).await?;
         let response = frame.read::<CreateTopicsResponse<'_>>()?;
         let subject = || format!("topic `{}`", topic.name);

@@ -1,6 +1,7 @@
 //! The nodes of a cluster: which ones are registered, what each says about itself and its last hour, and whether one
 //! can stop.
 
+mod erasure;
 mod history;
 mod links;
 mod losses;
@@ -11,6 +12,7 @@ mod status;
 mod stop_safety;
 mod strays;
 
+pub use erasure::{ErasureProgress, UnerasedReplica};
 pub use history::{HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, TopicThroughput};
 pub use links::BrokenLink;
 pub use losses::{RecordLoss, RecordLossKind};

@@ -43,7 +43,7 @@ struct QuotaEntityArgs {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
-  ottla quota set --user alice producer_byte_rate=10000000 consumer_byte_rate=20000000
+  ottla quota set --user alice producer_byte_rate=10MB consumer_byte_rate=20MB
   # each user gets half of the time of a core
   ottla quota set --user '*' request_percentage=50
   # partitions that are created or deleted per second
@@ -158,6 +158,8 @@ fn properties(owner: &QuotaOwner) -> Value {
 fn limit(text: &str) -> Result<(String, f64), InvalidInput> {
     let malformed = || InvalidInput::new("expected QUOTA=LIMIT, such as producer_byte_rate=1000000");
     let (name, limit) = text.split_once('=').ok_or_else(malformed)?;
-    let limit = limit.parse().map_err(|_| InvalidInput::new(format!("`{limit}` is no number")))?;
+    let limit = admin::key_value::in_base_unit(name, limit)
+        .parse()
+        .map_err(|_| InvalidInput::new(format!("`{limit}` is no number")))?;
     Ok((name.to_owned(), limit))
 }

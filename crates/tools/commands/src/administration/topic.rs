@@ -4,17 +4,18 @@ mod adopt;
 mod alter;
 mod compaction_status;
 mod delete;
-mod delete_key;
+pub(super) mod delete_key;
 mod delete_records;
 mod describe;
 mod discard;
 mod fork_and_undelete;
 mod page_cache_residency;
 mod replication_factor;
+mod rules;
 mod salvage;
 
 use admin::formatting::plural;
-use admin::key_value::key_value;
+use admin::key_value::config_value;
 use admin::schemas::Registry;
 use admin::topics::registry_topic::SchemaLoss;
 use admin::topics::replication::replication_factor;
@@ -54,6 +55,7 @@ pub enum TopicCommand {
     Salvage(salvage::TopicSalvageArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
     DeleteKey(delete_key::DeleteKeyArgs),
+    Rules(rules::TopicRulesArgs),
 }
 
 /// Create a topic
@@ -74,7 +76,7 @@ pub struct TopicCreateArgs {
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Set a config of the topic, by Kafka's key
-    #[arg(short, long, visible_alias = "set", short_alias = 's', value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, visible_alias = "set", short_alias = 's', value_name = "KEY=VALUE", value_parser = config_value)]
     config: Vec<(String, String)>,
     /// Succeed if the topic already exists, even with other settings
     #[arg(long)]
@@ -122,6 +124,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
         TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,
         TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
+        TopicCommand::Rules(args) => rules::run(&args, &admin, output).await,
         TopicCommand::Adopt(args) => adopt::run(&args, &client, output).await,
         TopicCommand::Salvage(args) => salvage::run(&args, &admin, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,

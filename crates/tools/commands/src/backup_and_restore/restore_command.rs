@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 
 use admin::formatting::{count, plural, size, time};
+use admin::key_value::config_value;
 use backup::cut::decisions::SKIPPED_SCHEMA_IDS;
 use backup::{
     ItemAction, Lack, Part, PlannedItem, PlannedTopic, Progress, Restore, RestoreOptions, RestorePlan, RestoreRisk,
@@ -19,7 +20,6 @@ use super::warnings::{self, time_and_age};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
-use crate::input::key_value::key_value;
 use crate::output::{OutputFormat, table};
 
 /// Bring topics, group offsets, settings, quotas, users and ACLs from a backup into a cluster, with the same offsets
@@ -51,7 +51,7 @@ pub struct RestoreArgs {
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Set a config of all restored topics, by Kafka's key
-    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = config_value)]
     config: Vec<(String, String)>,
     /// Give all restored topics this cluster's default for a config
     #[arg(long, value_name = "KEY")]

@@ -19,7 +19,7 @@ impl TypedValueParser for SettingParser {
         let refused =
             |reason| clap::Error::raw(ErrorKind::ValueValidation, format!("--set: {reason}\n")).with_cmd(command);
         let text = argument.to_str().ok_or_else(|| refused(InvalidInput::new("the setting is not UTF-8")))?;
-        key_value(text).map_err(refused)
+        admin::key_value::config_value(text).map_err(refused)
     }
 }
 

@@ -5,6 +5,7 @@ mod decoding;
 mod format;
 mod group;
 mod last_records;
+mod latest;
 mod open_transactions;
 mod queue;
 mod search;
@@ -42,6 +43,10 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     let mut consumer = client.consumer(config);
     let partitions = (!partitions.is_empty()).then_some(&*partitions);
     let held = wait_for_transactions(&client.admin(), partitions, &args).await?;
+    if args.latest {
+        latest::print(&client, &args, partitions, (&formatter, &mut search, &mut decoding)).await?;
+        return open_transactions::require_none(&client.admin(), &held).await;
+    }
     for topic in &args.topics {
         match args.from {
             StartPosition::At(start) => consumer.assign(topic, partitions, start).await?,

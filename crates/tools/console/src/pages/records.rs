@@ -18,6 +18,7 @@ mod shown_bytes;
 mod shown_guess;
 mod shown_schema;
 mod single;
+mod table;
 mod tally;
 
 use crate::route::Route;
@@ -28,6 +29,7 @@ pub(super) use single::read_briefly;
 pub fn routes() -> Vec<Route> {
     vec![
         Route::view::<list::RecordList>(),
+        Route::view::<table::KeyTable>(),
         Route::view::<single::SingleRecord>(),
         Route::endpoint(single::VALUE),
         Route::endpoint(events::EVENTS),

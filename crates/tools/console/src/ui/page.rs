@@ -123,6 +123,7 @@ pub fn topic_tabs(topic: &str, current: &str) -> Vec<Tab> {
     vec![
         tab("Overview", links::topic(topic)),
         tab("Records", links::records(topic)),
+        tab("Table", links::topic(topic).segment("table")),
         tab("Partitions", links::topic_partitions(topic)),
         tab("Settings", links::topic_settings(topic)),
         tab("Clients", links::topic_clients(topic)),

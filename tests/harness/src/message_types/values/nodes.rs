@@ -222,6 +222,11 @@ structs! {
     salvage_replica::SalvageReplicaResponse<'static> {
         error_code, error_message, state, lost, transactions, is_compacted,
     }
+    erase_keys::EraseKeysRequest<'static> { topic_id, keys, partitions }
+    erase_keys::KeyToErase<'static> { bytes }
+    erase_keys::PartitionToErase { partition_index, end_offset }
+    erase_keys::EraseKeysResponse<'static> { error_code, error_message, unfinished, set_aside, forks }
+    erase_keys::UnfinishedErasure<'static> { partition_index, reason, undeleted_key, undeleted_offset }
     salvage_replica::TransactionAtLoss { producer_id, first_offset, verdict }
     restore_batches::RestoreBatchesRequest<'static> {
         topic_id, partition_index, log_end_offset, batches, flush, timeout_ms,

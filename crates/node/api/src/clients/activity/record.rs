@@ -12,6 +12,8 @@ use record::Timestamp;
 use wire::messages::describe_clients::{ConnectionCounts, TopicCounts};
 use wire::{ApiKey, ErrorCode, MESSAGE_BYTES_MAX};
 
+use super::user_totals::{UserTotals, UserTraffic};
+
 /// The number of bytes that a record keeps of a name that a client has chosen. The names of topics are shorter.
 const NAME_BYTES_MAX: usize = 255;
 
@@ -53,6 +55,8 @@ pub struct ConnectionDetails {
     pub has_more_topics: bool,
     /// The errors, the pauses and the end. They are boxed, because most open connections have none.
     incidents: Option<Box<Incidents>>,
+    /// The counters as far as the totals of the users have them.
+    added_to_user: UserTraffic,
 }
 
 /// The errors, the pauses and the end of a connection.
@@ -123,6 +127,7 @@ impl ConnectionRecord {
             topics: Vec::new(),
             has_more_topics: false,
             incidents: None,
+            added_to_user: UserTraffic::default(),
         };
         ConnectionRecord {
             id,
@@ -160,6 +165,21 @@ impl ConnectionRecord {
             bytes_out: self.bytes_out.value().cast_signed(),
             errors: details.incidents().map_or(0, |incidents| incidents.errors.cast_signed()),
             throttled_ms: details.incidents().map_or(0, throttled_ms),
+        }
+    }
+
+    /// Adds the traffic since the last call to the total of the connection's user.
+    pub(super) fn add_to_user(&self, totals: &Mutex<UserTotals>) {
+        let mut details = self.details();
+        let now = UserTraffic {
+            requests: self.requests.value(),
+            bytes_in: self.bytes_in.value(),
+            bytes_out: self.bytes_out.value(),
+            throttled_ms: details.incidents().map_or(0, |incidents| incidents.paused_ms.unsigned_abs()),
+        };
+        let before = std::mem::replace(&mut details.added_to_user, now);
+        if now.requests > 0 {
+            totals.lock().add(kept_name(details.principal.as_str()), before, now);
         }
     }
 

@@ -12,6 +12,7 @@ use record::Timestamp;
 use tokio::sync::Semaphore;
 
 use super::record::ConnectionRecord;
+use super::user_totals::UserTotals;
 
 /// The number of closed connections of one kind that a node remembers.
 pub(super) const CLOSED_MAX: usize = 256;
@@ -27,6 +28,7 @@ pub struct ConnectionRegistry {
     pub(super) shared_topics: Arc<Semaphore>,
     /// The traffic of closed connections that the history of the node has not taken yet.
     pub(super) closed_traffic: Mutex<TopicTraffic>,
+    user_totals: Mutex<UserTotals>,
     state: Mutex<RegistryState>,
 }
 
@@ -69,6 +71,7 @@ impl ConnectionRegistry {
             clock,
             shared_topics: Arc::new(Semaphore::new(SHARED_TOPICS_MAX)),
             closed_traffic: Mutex::default(),
+            user_totals: Mutex::default(),
             state: Mutex::default(),
         }
     }
@@ -93,6 +96,7 @@ impl ConnectionRegistry {
 
     /// Moves the record of a connection that has ended to the closed ones, or forgets it if its client was silent.
     pub(super) fn close(&self, record: &ConnectionRecord) {
+        record.add_to_user(&self.user_totals);
         let details = record.details();
         let (is_silent, topics, has_error) =
             (record.is_silent(&details), details.topics.len(), details.last_error().is_some());
@@ -114,6 +118,12 @@ impl ConnectionRegistry {
     /// Returns the records of the connections that are open.
     pub fn open_records(&self) -> Vec<Arc<ConnectionRecord>> {
         self.lock().open.values().cloned().collect()
+    }
+
+    /// Returns the traffic of each user since the start of the node.
+    pub fn user_totals(&self) -> UserTotals {
+        self.open_records().iter().for_each(|record| record.add_to_user(&self.user_totals));
+        self.user_totals.lock().clone()
     }
 
     pub(super) fn snapshot(&self) -> RegistrySnapshot {

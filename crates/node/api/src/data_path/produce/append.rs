@@ -15,6 +15,7 @@ use super::batch_position::BatchPosition;
 use super::decompress::{self, DecompressionUsage};
 use super::pending_verifications::PendingTxnVerifications;
 use super::required_acks::RequiredAcks;
+use super::schema_checks::SchemaCheck;
 
 /// The number of partitions in a turn up to which a linear search finds the batches of a partition.
 /// With more partitions a map is used.
@@ -36,6 +37,10 @@ pub struct BulkAppends<'f> {
     unread: Vec<(BatchPosition, ProduceRules)>,
     /// The batches whose producers have to ask before they begin a transaction.
     pub verifications: PendingTxnVerifications,
+    /// The batches whose schema ids are not checked yet, in order.
+    pub schema_checks: Vec<(BatchPosition, SchemaCheck)>,
+    /// The bytes that the event loop has decompressed in this turn to check schema ids.
+    pub schema_work: usize,
 }
 
 /// The batches for one partition from all Produce requests of one turn.
@@ -116,8 +121,8 @@ impl<'f> BulkAppends<'f> {
     /// Copies the batches out of the received requests, so that they stay valid when the requests are gone.
     pub fn into_owned(self) -> BulkAppends<'static> {
         let partitions = self.partitions.into_iter().map(PartitionProduceBatches::into_owned).collect();
-        let BulkAppends { indexes, faults, loop_work, unread, verifications, .. } = self;
-        BulkAppends { partitions, indexes, faults, loop_work, unread, verifications }
+        let BulkAppends { indexes, faults, loop_work, unread, verifications, schema_checks, schema_work, .. } = self;
+        BulkAppends { partitions, indexes, faults, loop_work, unread, verifications, schema_checks, schema_work }
     }
 
     /// Returns the size of all batches that are to be appended together, in bytes.
@@ -157,10 +162,11 @@ impl<'f> BulkAppends<'f> {
         self.partitions[position.append].refuse(position.batch, refusal);
     }
 
-    /// Returns whether the batch at `position` is the first that waits for a coordinator, or the first for the pool.
+    /// Returns whether the batch at `position` is the first that waits for a coordinator, the registry or the pool.
     pub fn begins_a_wait(&self, position: BatchPosition) -> bool {
         let unverified = self.verifications.0.first().and_then(|request| request.batches.first());
-        unverified == Some(&position) || self.unread.first().is_some_and(|(unread, _)| *unread == position)
+        let (unread, unchecked) = (self.unread.first().map(|(at, _)| at), self.schema_checks.first().map(|(at, _)| at));
+        [unverified, unread, unchecked].contains(&Some(&position))
     }
 
     /// Takes the batches at the positions `front`, which are the first of their partitions and wait for nothing. These
@@ -175,6 +181,7 @@ impl<'f> BulkAppends<'f> {
         let shift = |position: &mut BatchPosition| position.batch -= counts[position.append];
         rest.for_each(shift);
         self.unread.iter_mut().map(|(position, _)| position).for_each(shift);
+        self.schema_checks.iter_mut().map(|(position, _)| position).for_each(shift);
         self.verifications.0.iter_mut().flat_map(|request| &mut request.batches).for_each(shift);
         let partitions = self.partitions.iter_mut().zip(counts).map(|(all, count)| all.split_front(count));
         BulkAppends { partitions: partitions.collect(), ..BulkAppends::default() }
@@ -221,7 +228,7 @@ impl<'f> BulkAppends<'f> {
         let appended = self.partitions.iter_mut().map(append).collect();
         self.partitions.clear();
         self.indexes.clear();
-        (self.faults, self.loop_work) = Default::default();
+        (self.faults, self.loop_work, self.schema_work) = Default::default();
         appended
     }
 }

@@ -70,6 +70,12 @@ impl BatchError {
         refusal.by_log_of(partition)
     }
 
+    /// Refuses a batch for one of its records.
+    pub fn of_record(fault: InvalidRecordReport) -> BatchError {
+        let error = KafkaError::new(ErrorCode::INVALID_RECORD, fault.message.clone());
+        BatchError { record_faults: vec![fault], ..error.into() }
+    }
+
     /// Returns the error for a batch that doesn't continue the sequence of its idempotent producer.
     pub fn out_of_sequence(error: &SequenceError, partition: &Partition) -> BatchError {
         let error = sequence_failure(error);

@@ -21,6 +21,7 @@ use super::batch_position::BatchPosition;
 use super::pending_verifications::TransactionalProducer;
 use super::requests::{PendingProducePartition, PendingProduceTopic, ProduceCall, ProduceRequests, ProducedBatchState};
 use super::required_acks::RequiredAcks;
+use super::schema_checks::SchemaCheck;
 use super::transactional;
 use crate::call::Responder;
 use crate::clients::activity::tracker::{ConnectionTracker, WrittenBatches};
@@ -112,16 +113,25 @@ fn gather<'f>(
     let header = *batch.header();
     written.records += u64::from(header.record_count.unsigned_abs());
     written.bytes += records.len() as u64;
-    let Some(producer) = fields.transactional_producer(header.attributes) else {
-        return appends.add(partition, batch, &rules);
+    let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
+    let schema_check = match partition.schema_validation() {
+        Some(validation) => {
+            SchemaCheck::begin(context.node, (topic, validation), batch.bytes(), &mut appends.schema_work)?
+        }
+        None => None,
     };
+    let add = |appends: &mut BulkAppends<'f>| {
+        let position = appends.add(partition, batch, &rules)?;
+        appends.schema_checks.extend(schema_check.map(|check| (position, check)));
+        Ok(position)
+    };
+    let Some(producer) = fields.transactional_producer(header.attributes) else { return add(appends) };
     let (id, epoch, first_sequence) = (header.producer_id, header.producer_epoch, producer.first_sequence(&header));
     // Before the coordinator is asked, so that the append notices a marker that arrives in between (KIP-890).
     let verification_guard = partition.begin_verification(id, epoch, first_sequence, context.now);
     let verification_guard = verification_guard.map_err(|error| BatchError::out_of_sequence(&error, partition))?;
-    let position = appends.add(partition, batch, &rules)?;
+    let position = add(appends)?;
     if let Some(verification_guard) = verification_guard {
-        let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
         appends.verifications.add(producer, &header, (topic, partition), verification_guard, position);
     }
     Ok(position)

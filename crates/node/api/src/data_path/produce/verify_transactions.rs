@@ -31,7 +31,8 @@ pub fn complete_verification_at_once(node: &Node, appends: &mut BulkAppends<'_>)
     appends.verifications.is_empty()
 }
 
-/// Waits for the coordinators of the producers, then appends the batches and responds to the Produce requests.
+/// Waits for the coordinators of the producers and for the registry, then appends the batches and responds to the
+/// Produce requests.
 pub fn append_when_verified(
     node: &Arc<Node>,
     requests: ProduceRequests<'_>,
@@ -43,6 +44,11 @@ pub fn append_when_verified(
         for request in std::mem::take(&mut appends.verifications).0 {
             let answers = node.coordinators.transactions.complete_verification(&request.verification).await;
             apply(&request, &answers, &mut appends);
+        }
+        for (position, check) in std::mem::take(&mut appends.schema_checks) {
+            if let Err(refusal) = check.finish(&node).await {
+                appends.refuse(position, refusal);
+            }
         }
         if appends.needs_decompression() {
             match offload::reserve_or_decompress(&node, &mut appends) {

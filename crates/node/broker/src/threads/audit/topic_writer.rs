@@ -139,7 +139,7 @@ impl AuditTopicWriter {
 
     /// Creates the topic, and returns the error for this attempt to write to it.
     async fn create_topic(&self) -> KafkaError {
-        let failed = topic_creation::create(&self.node, vec![self.node.new_topic(&self.topic)]).await.pop();
+        let failed = topic_creation::create(&self.node, vec![self.node.new_topic(&self.topic)], None).await.pop();
         let reason = failed.map_or_else(|| "the topic was just created".to_owned(), |failed| failed.error.to_string());
         KafkaError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, reason)
     }

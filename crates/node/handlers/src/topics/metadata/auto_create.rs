@@ -39,7 +39,7 @@ pub fn create_then_respond(
     let mut event =
         Event { user: Some(call.user()), ..Event::new(kind::TOPIC, "a client has caused the creation of", cause) };
     HandlerResult::later(async move {
-        let mut failures = create(&node, missing.clone()).await;
+        let mut failures = create(&node, missing.clone(), event.user.as_deref()).await;
         // The controller knows only that this node has asked.
         let created = missing.iter().filter(|name| node.view().image().topic(name).is_some());
         created.for_each(|name| event.add(name, None));
@@ -52,19 +52,19 @@ pub fn create_then_respond(
     })
 }
 
-async fn create(node: &Node, missing: Vec<String>) -> Vec<AutoTopicCreationFailure> {
+async fn create(node: &Node, missing: Vec<String>, user: Option<&str>) -> Vec<AutoTopicCreationFailure> {
     // Internal topics have their own partition counts and configs, not the broker's defaults.
     let is_internal = |name: &String| InternalTopic::named(name, &node.config).is_some();
     let (internal, missing): (Vec<_>, Vec<_>) = missing.into_iter().partition(is_internal);
     for name in internal {
         create_internal_topic(node, &name).await;
     }
-    if missing.is_empty() { Vec::new() } else { create_client_topics(node, missing).await }
+    if missing.is_empty() { Vec::new() } else { create_client_topics(node, missing, user).await }
 }
 
-async fn create_client_topics(node: &Node, missing: Vec<String>) -> Vec<AutoTopicCreationFailure> {
+async fn create_client_topics(node: &Node, missing: Vec<String>, user: Option<&str>) -> Vec<AutoTopicCreationFailure> {
     let topics = missing.iter().map(|name| node.new_topic(name)).collect();
-    let failed = topic_creation::create(node, topics).await.into_iter();
+    let failed = topic_creation::create(node, topics, user).await.into_iter();
     failed
         .filter_map(|failed| Some(AutoTopicCreationFailure { name: failed.name, error: client_error(failed.error)? }))
         .collect()
@@ -78,6 +78,10 @@ fn client_error(error: KafkaError) -> Option<KafkaError> {
         // The name is valid, so it must collide with that of another topic, as `a_b` and `a.b` do. The error is that of
         // Apache Kafka.
         ErrorCode::INVALID_TOPIC_EXCEPTION => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
+        // The client would otherwise wait for the topic until its time is over.
+        ErrorCode::POLICY_VIOLATION if error.message.as_ref().is_some_and(|text| text.starts_with("rule `")) => {
+            Some(error)
+        }
         // Apache Kafka doesn't wait for the controller, so clients know only this error for a topic on its way.
         ErrorCode::REQUEST_TIMED_OUT | ErrorCode::NOT_CONTROLLER | ErrorCode::POLICY_VIOLATION => {
             Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())

@@ -51,6 +51,7 @@ fn the_first_search_compacts_sealed_segments_that_were_not_durable() {
         freshness: Arc::default(),
         throttle: Throttle::default(),
         stop: StopSignal::default(),
+        wake: Arc::default(),
         threads: Mutex::default(),
     };
     assert!(cleaner.clean_dirtiest(&settings, &mut Vec::new()));

@@ -25,6 +25,8 @@ pub struct CleanerState {
     compacted_at_ms: AtomicI64,
     /// The offset below which the link of a mirror allows compaction.
     pub(in crate::partition) mirror_limit: AtomicI64,
+    /// The offset up to which an erasure wants the log compacted at once.
+    pub(in crate::partition) ordered_to: AtomicI64,
 }
 
 /// A failed compaction, and the time of the next attempt.
@@ -54,6 +56,7 @@ impl Default for CleanerState {
             dirty_bytes: AtomicU64::new(0),
             compacted_at_ms: AtomicI64::new(-1),
             mirror_limit: AtomicI64::new(0),
+            ordered_to: AtomicI64::new(0),
         }
     }
 }

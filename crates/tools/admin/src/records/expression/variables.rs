@@ -6,6 +6,7 @@ use std::fmt;
 
 use cel::Value;
 use client::RecordParts;
+use expression::Wanted;
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
@@ -16,20 +17,6 @@ use crate::schemas::Side;
 pub(super) const NAMES: [&str; 5] = ["key", "value", "headers", "offset", "timestamp"];
 /// The largest number of values in one variable, which bounds its memory. A megabyte of JSON can't have more.
 const VALUES_MAX: usize = 1 << 19;
-
-/// The part of a value that an expression reads.
-#[derive(Default)]
-pub(super) struct Wanted {
-    is_whole: bool,
-    pub fields: BTreeMap<String, Wanted>,
-}
-
-impl Wanted {
-    /// Adds the whole field at the end of `path`.
-    pub fn add<'p>(&mut self, path: impl Iterator<Item = &'p str>) {
-        path.fold(self, |wanted, name| wanted.fields.entry(name.to_owned()).or_default()).is_whole = true;
-    }
-}
 
 /// Returns the `wanted` part of the variable `name`; `None` if it has too many values.
 pub(super) fn value_of(name: &str, wanted: &Wanted, topic: &str, record: &RecordParts<'_>) -> Option<Value> {

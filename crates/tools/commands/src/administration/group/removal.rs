@@ -1,7 +1,8 @@
 //! `ottla group delete-offsets` and `ottla group remove-member`: remove a part of a group.
 
-use admin::groups::{StoredOffsets, removal};
-use client::Admin;
+use admin::groups::StoredOffsets;
+use admin::groups::removal::{self, MemberChoice};
+use client::{Admin, GroupMember};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -30,19 +31,27 @@ pub struct GroupDeleteOffsetsArgs {
     progress_loss: ProgressLossArgs,
 }
 
-/// Remove a static member that has stopped, so that the others get its partitions before its session ends
+/// Remove members that have crashed, so that neither the others nor a reset wait until their sessions end
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
   ottla group remove-member readers --instance-id reader-3
+  ottla group remove-member readers --all
 
-`ottla group describe` shows the instance ids. A member that is still running joins again.")]
+`ottla group describe` shows the ids. A member that is still running joins again.")]
+#[command(group = clap::ArgGroup::new("which").required(true))]
 pub struct GroupRemoveMemberArgs {
-    /// Group from which the member is removed
+    /// Group from which the members are removed
     group: String,
-    /// The member's group.instance.id
-    #[arg(long, value_name = "ID")]
-    instance_id: String,
+    /// Remove the member with this group.instance.id
+    #[arg(long, value_name = "ID", group = "which")]
+    instance_id: Option<String>,
+    /// Remove the member with this member id
+    #[arg(long, value_name = "ID", group = "which")]
+    member_id: Option<String>,
+    /// Remove all members
+    #[arg(long, group = "which")]
+    all: bool,
 }
 
 /// Deletes the offsets of the group in the topic.
@@ -62,15 +71,23 @@ pub async fn delete_offsets(
     Ok(output.line(&format!("deleted {offsets}"), &result)?)
 }
 
-/// Removes the static member from the group.
+/// Removes the chosen members from the group.
 pub async fn remove_member(
     args: &GroupRemoveMemberArgs,
     admin: &Admin,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
-    let GroupRemoveMemberArgs { group, instance_id } = args;
-    let member = removal::static_member(group, instance_id, admin).await?;
-    removal::remove_static_member(group, instance_id, admin).await?;
-    let result = json!({"group": group, "instance": instance_id, "member": member.member_id, "removed": true});
-    Ok(output.line(&format!("removed `{instance_id}` from group `{group}`"), &result)?)
+    let GroupRemoveMemberArgs { group, instance_id, member_id, .. } = args;
+    let one = instance_id.as_deref().map(MemberChoice::Instance).or(member_id.as_deref().map(MemberChoice::Member));
+    let members = removal::members(group, one.unwrap_or(MemberChoice::All), admin).await?;
+    removal::remove_members(group, &members, admin).await?;
+    for GroupMember { instance_id, member_id, .. } in &members {
+        let result = json!({"group": group, "instance": instance_id, "member": member_id, "removed": true});
+        output
+            .line(&format!("removed `{}` from group `{group}`", instance_id.as_ref().unwrap_or(member_id)), &result)?;
+    }
+    if members.is_empty() && !output.json {
+        output.line(&format!("group `{group}` has no members"), &json!(null))?;
+    }
+    Ok(())
 }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use admin::formatting::{or_dash, plural, size, time};
-use admin::key_value::key_value;
+use admin::key_value::config_value;
 use admin::topics::tiering_survey::TieringSurvey;
 use client::{Admin, Attachment, StoredTopic};
 use serde_json::json;
@@ -44,7 +44,7 @@ pub struct TierAttachArgs {
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Give the new topic another value of a config, by Kafka's key
-    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = config_value)]
     config: Vec<(String, String)>,
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use admin::cluster::data_risks::clear_waiting_leaders;
 use admin::cluster::status_poll::ClusterStatus;
 use admin::formatting::{plural, size};
-use admin::key_value::key_value;
+use admin::key_value::config_value;
 use admin::topics::adoption::StrayTopic;
 use admin::topics::registry_topic::SchemaLoss;
 use admin::topics::stray_survey::stray_topics;
@@ -48,7 +48,7 @@ pub struct TopicAdoptArgs {
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     id: Option<TopicId>,
     /// Set a config of a lost topic, by Kafka's key
-    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = config_value)]
     config: Vec<(String, String)>,
     /// Number of partitions that the topic had [default: up to its last stray; for an internal topic, as configured]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]

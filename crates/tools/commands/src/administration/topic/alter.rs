@@ -1,7 +1,7 @@
 //! `ottla topic alter`: adds partitions and changes configs.
 
 use admin::config_keys::check_unset;
-use admin::key_value::key_value;
+use admin::key_value::config_value;
 use client::{Admin, ConfigResource};
 use serde_json::json;
 
@@ -23,7 +23,7 @@ pub struct TopicAlterArgs {
     #[arg(short, long, value_name = "N")]
     partitions: Option<i32>,
     /// Set a config, by Kafka's key
-    #[arg(short, long, visible_alias = "config", short_alias = 'c', value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, visible_alias = "config", short_alias = 'c', value_name = "KEY=VALUE", value_parser = config_value)]
     #[arg(required_unless_present_any = ["unset", "partitions"])]
     set: Vec<(String, String)>,
     /// Return a config to its default value

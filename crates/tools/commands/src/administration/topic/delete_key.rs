@@ -18,7 +18,7 @@ use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
 
 /// The time for which a tombstone is retried.
-const DELIVERY_TIME: Duration = Duration::from_secs(30);
+pub const DELIVERY_TIME: Duration = Duration::from_secs(30);
 
 /// Delete keys from a compacted topic, in whichever partitions they are
 #[derive(Debug, clap::Args)]
@@ -145,11 +145,13 @@ fn name_of(keys: &[WantedKey], stored: &StoredKey) -> String {
     format!("`{}`{}", keys[stored.matches[0]], schema.unwrap_or_default())
 }
 
-fn exact_key(digits: &str) -> Result<WantedKey, InvalidInput> {
+/// Parses a key in hexadecimal digits.
+pub fn exact_key(digits: &str) -> Result<WantedKey, InvalidInput> {
     hex::decode(digits).map(WantedKey::Bytes)
 }
 
-fn refusal(error: KeyDeletionError) -> CommandError {
+/// Returns the error for a search that has failed, with a hint.
+pub fn refusal(error: KeyDeletionError) -> CommandError {
     let hint = match error {
         KeyDeletionError::Request(error) => return error.into(),
         KeyDeletionError::Registry(error) => return error.into(),

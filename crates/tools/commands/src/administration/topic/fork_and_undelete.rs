@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal, Write};
 
 use admin::datetime;
 use admin::formatting::{plural, size, time};
-use admin::key_value::key_value;
+use admin::key_value::config_value;
 use admin::topics::copy::{
     CopySource, contents, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
@@ -68,7 +68,7 @@ pub struct TopicForkArgs {
 #[derive(Clone, Debug, clap::Args)]
 struct CopyOptions {
     /// Give the new topic another value of a config, by Kafka's key
-    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = key_value)]
+    #[arg(short, long, visible_alias = "set", value_name = "KEY=VALUE", value_parser = config_value)]
     config: Vec<(String, String)>,
     /// Show what the new topic would have, and change nothing
     #[arg(long)]

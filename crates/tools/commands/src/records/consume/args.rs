@@ -26,6 +26,8 @@ Examples:
   ottla consume orders --field customer.id=17            records whose JSON has this field
   ottla consume orders --from -1h --filter 'value.total > 800 && has(headers.source)'
   ottla consume orders --decode | jq .total              records with a schema, as JSON
+  ottla consume orders --undecodable --format full       records on which a deserializer would fail
+  ottla consume customers --latest                       the present value of each key
   ottla consume readings -K --hex=value                  binary values
   ottla consume orders --json | ottla produce copy --input json
   ottla consume greetings --group readers                records that the group has not read yet
@@ -78,6 +80,9 @@ pub struct ConsumeArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_or_ago, allow_hyphen_values = true)]
     #[arg(conflicts_with_all = ["group", "queue", "follow"])]
     pub until: Option<i64>,
+    /// Print only the present value of each key: its last record, unless that is a tombstone. The format is key-value
+    #[arg(long, conflicts_with_all = ["group", "queue", "follow", "from", "until"])]
+    pub latest: bool,
     /// Wait for more records at the end of the partitions
     #[arg(short, long)]
     pub follow: bool,
@@ -93,6 +98,7 @@ pub struct ConsumeArgs {
     /// Content of a line; `full` has partition, offset, time, key, value and headers, separated by tabs, and begins
     /// with the topic if there are several
     #[arg(long, value_enum, default_value_t = RecordFormat::Value, conflicts_with = "keys")]
+    #[arg(default_value_if("latest", "true", "key-value"))]
     pub format: RecordFormat,
     /// Print key and value; short for --format key-value
     #[arg(short = 'K', long)]
@@ -200,7 +206,8 @@ impl ConsumeArgs {
         // JSON has the decoded parts beside the bytes.
         let shows = |part| is_json || !self.hex.contains(&part);
         let shows_keys = formatter.format != RecordFormat::Value && shows(RecordPart::Key);
-        DecodingPlan { mode, shows_keys, shows_values: shows(RecordPart::Value) }
+        let needs_registry = mode == DecodingMode::Demanded || self.search.wants_undecodable();
+        DecodingPlan { mode, needs_registry, shows_keys, shows_values: shows(RecordPart::Value) }
     }
 
     /// Returns the search that the options describe. Refuses one that would take the records that don't match from a

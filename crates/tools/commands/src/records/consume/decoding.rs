@@ -39,6 +39,8 @@ pub enum DecodingMode {
 pub struct DecodingPlan {
     /// The treatment of keys and values that name a schema.
     pub mode: DecodingMode,
+    /// `true` if a registry that fails ends the command, because the output would be wrong without it.
+    pub needs_registry: bool,
     /// `true` if the output has keys, other than in hexadecimal digits.
     pub shows_keys: bool,
     /// `true` if the output has values, other than in hexadecimal digits.
@@ -59,8 +61,7 @@ impl RecordDecoding {
     /// Creates the decoder, which asks `registry` only when a record names a schema.
     pub fn new(plan: DecodingPlan, registry: Registry) -> RecordDecoding {
         let decoder = Decoder::new(registry.clone());
-        let decoder =
-            if plan.mode == DecodingMode::Demanded { decoder.with_patience(TIMEOUT_IF_DEMANDED) } else { decoder };
+        let decoder = if plan.needs_registry { decoder.with_patience(TIMEOUT_IF_DEMANDED) } else { decoder };
         RecordDecoding { plan, decoder, for_hint: Some(registry), warnings: HashSet::new() }
     }
 
@@ -85,7 +86,7 @@ impl RecordDecoding {
                 return Ok(None);
             }
         }
-        let DecodingPlan { mode, shows_keys, shows_values } = self.plan;
+        let DecodingPlan { mode, shows_keys, shows_values, .. } = self.plan;
         let shown =
             FramedRecord { key: framed.key.filter(|_| shows_keys), value: framed.value.filter(|_| shows_values) };
         if mode == DecodingMode::OnlyForSearch {
@@ -120,7 +121,7 @@ impl RecordDecoding {
                 Ok(_) => self.warn_of_other_message(one),
                 // Small numbers in eight bytes begin like the id 0, which registries don't give.
                 Err(_) if one.id == SchemaId::Number(0) && one.format.is_none() => {}
-                Err(NotDecoded::NoSchema(error)) if self.plan.mode == DecodingMode::Demanded && error.is_outage() => {
+                Err(NotDecoded::NoSchema(error)) if self.plan.needs_registry && error.is_outage() => {
                     return Err(CommandError::from(&**error));
                 }
                 Err(reason) => self.warn(record, side, one.id, reason),

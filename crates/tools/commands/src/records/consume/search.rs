@@ -9,6 +9,7 @@ use admin::escape::on_one_line;
 use admin::formatting::{count, plural};
 use admin::records::expression::{Expression, ExpressionFailures, hint_for_field};
 use admin::records::hex;
+use admin::records::undecodable::Undecodable;
 use admin::schemas::DecodedRecord;
 use clap::builder::NonEmptyStringValueParser;
 use client::{ConsumerRecord, JsonField, JsonFieldError, RecordFilter};
@@ -16,6 +17,7 @@ use tokio::time::Instant;
 
 use super::decoding::RecordDecoding;
 use crate::command_error::CommandError;
+use crate::input::named_value::one_of;
 
 /// The time without a match after which a terminal gets the number of records that were searched.
 const PROGRESS_AFTER: Duration = Duration::from_secs(5);
@@ -47,6 +49,11 @@ pub struct SearchArgs {
     /// has the variables key, value, headers, offset and timestamp
     #[arg(long, value_name = "EXPRESSION")]
     filter: Vec<String>,
+    /// Print only records whose value doesn't decode by a registered schema; with =key the key, and with =json those
+    /// whose value isn't JSON either
+    #[arg(long, value_name = "WHAT", num_args = 0..=1, require_equals = true, default_missing_value = "value")]
+    #[arg(value_parser = one_of(&Undecodable::ALL, Undecodable::name), conflicts_with = "no_decode")]
+    undecodable: Option<Undecodable>,
     /// With --group: commit the offsets of records that don't match too, so that the group never gets them again
     #[arg(long, requires = "group")]
     commit_unmatched: bool,
@@ -84,11 +91,17 @@ impl SearchArgs {
                 .and_then(|one| one.added_to(filter, failures));
             filter = added.map_err(|why| CommandError::usage(format!("--filter: {why}")))?;
         }
+        let filter = self.undecodable.iter().fold(filter, |filter, what| what.added_to(filter));
         let filter = self.field.iter().map(|(field, _)| field.clone()).fold(filter, RecordFilter::json_field);
         Ok(self.contains.iter().fold(filter, |filter, text| match self.ignore_case {
             true => filter.text_in_any_case(text),
             false => filter.text(text),
         }))
+    }
+
+    /// Returns whether the search is for records that don't decode.
+    pub fn wants_undecodable(&self) -> bool {
+        self.undecodable.is_some()
     }
 
     /// Returns whether the user allows a group to commit the offsets of records that don't match.

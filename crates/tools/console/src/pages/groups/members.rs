@@ -141,10 +141,10 @@ pub fn table(group: &GroupSummary, members: &[GroupMemberView]) -> Html {
         "streams" => columns.extend(["Active tasks", "Standby tasks", "Endpoint"].map(Column::text)),
         _ => columns.push(Column::text("Partitions")),
     }
-    let is_removable = group.group_type != "streams" && members.iter().any(|member| member.instance_id.is_some());
-    if is_removable {
-        columns.extend([Column::text("Instance id"), Column::buttons()]);
-    }
+    let is_removable = !["streams", "share"].contains(&group.group_type.as_str());
+    let has_instances = is_removable && members.iter().any(|member| member.instance_id.is_some());
+    columns.extend(has_instances.then(|| Column::text("Instance id")));
+    columns.extend(is_removable.then(Column::buttons));
     let row = |member: &GroupMemberView| {
         let mut cells =
             vec![html! { (ui::name(&member.client_id)) (ui::note(ui::name(&member.id))) }, ui::name(&member.host)];
@@ -161,13 +161,10 @@ pub fn table(group: &GroupSummary, members: &[GroupMemberView]) -> Html {
                 }
             }),
         }
-        if is_removable {
-            let remove = |id: &str| {
-                ui::button("Remove", Url::action("remove-member").with("group", &group.id).with("instance_id", id))
-            };
-            let instance = member.instance_id.as_deref();
-            cells.extend([ui::optional(instance, ui::name), instance.map(remove).unwrap_or_default()]);
-        }
+        let (instance, remove) = (member.instance_id.as_deref(), Url::action("remove-member").with("group", &group.id));
+        let (param, id) = instance.map_or(("member_id", member.id.as_str()), |instance| ("instance_id", instance));
+        cells.extend(has_instances.then(|| ui::optional(instance, ui::name)));
+        cells.extend(is_removable.then(|| ui::button("Remove", remove.with(param, id))));
         cells
     };
     html! {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use admin::formatting::plural;
+use admin::groups::removal::MemberChoice;
 use admin::groups::{GroupChangeError, OffsetKind, StoredOffsets, check_readable, removal};
 use client::Operation;
 use maud::{Html, html};
@@ -24,7 +25,9 @@ pub const PLAN_DEADLINE: Duration = Duration::from_secs(6);
 const TOPIC: Param =
     Param::new("topic", "Topic", ParamKind::Fixed, "The topic in which the offsets are deleted.").required();
 const INSTANCE_ID: Param =
-    Param::new("instance_id", "Instance id", ParamKind::Fixed, "The group.instance.id of the member.").required();
+    Param::new("instance_id", "Instance id", ParamKind::Fixed, "The group.instance.id of the member.");
+const MEMBER_ID: Param =
+    Param::new("member_id", "Member id", ParamKind::Fixed, "The id of a member without a group.instance.id.");
 const ROWS_MAX: usize = 100;
 
 /// The plan to delete a group.
@@ -181,48 +184,63 @@ fn offsets_preview(offsets: &[DeletedGroupOffset]) -> Html {
     }
 }
 
-/// The plan to remove a static member from its group.
+/// The plan to remove a member from its group.
 #[derive(Serialize, JsonSchema)]
 pub struct RemoveGroupMember {
     /// The id of the group.
     group: String,
-    /// The `group.instance.id` of the member.
-    instance_id: String,
+    /// The `group.instance.id` of the member; null if it has none.
+    instance_id: Option<String>,
+    /// The id of the member.
+    member_id: String,
     /// The client id of the member.
     client_id: String,
     /// The host from which the member has joined.
     host: String,
     /// The number of partitions that the member gives up.
     partitions: usize,
+    #[serde(skip)]
+    members: Vec<client::GroupMember>,
 }
 
 impl Action for RemoveGroupMember {
     const NAME: &'static str = "remove-member";
     const TITLE: &'static str = "Remove member";
     const SUMMARY: &'static str =
-        "Removes a static member that has stopped, so that the others get its partitions before its session ends.";
+        "Removes a member that has stopped, so that the others get its partitions before its session ends.";
     const SECTION: Section = Section::Groups;
-    const PARAMS: &'static [Param] = &[GROUP, INSTANCE_ID];
+    const PARAMS: &'static [Param] = &[GROUP, INSTANCE_ID, MEMBER_ID];
     const IS_DESTRUCTIVE: bool = true;
 
     async fn plan(call: &Call) -> Result<RemoveGroupMember, Problem> {
-        let (group, instance_id, admin) = (call.required(&GROUP), call.required(&INSTANCE_ID), call.admin());
+        let (group, admin) = (call.required(&GROUP), call.admin());
+        let choice =
+            call.text(&INSTANCE_ID).map(MemberChoice::Instance).or(call.text(&MEMBER_ID).map(MemberChoice::Member));
+        let choice =
+            choice.ok_or_else(|| Problem::invalid(&INSTANCE_ID, "An instance id or a member id is needed."))?;
         let found = async {
-            let member = removal::static_member(group, instance_id, &admin).await?;
-            removal::check_allowed(&[group], Operation::Read, &admin).await.map(|()| member)
+            let members = removal::members(group, choice, &admin).await?;
+            removal::check_allowed(&[group], Operation::Read, &admin).await.map(|()| members)
         };
-        let member = within(PLAN_DEADLINE, found).await?;
+        let members = within(PLAN_DEADLINE, found).await?;
+        let member = members[0].clone();
         Ok(RemoveGroupMember {
             group: group.to_owned(),
-            instance_id: instance_id.to_owned(),
+            instance_id: member.instance_id,
+            member_id: member.member_id,
             host: member.host.trim_start_matches('/').to_owned(),
             client_id: member.client_id,
             partitions: member.assigned.len(),
+            members,
         })
     }
 
     fn command(&self, call: &Call) -> Command {
-        call.command(&["group", "remove-member"]).arg(&self.group).option("--instance-id", &self.instance_id)
+        let command = call.command(&["group", "remove-member"]).arg(&self.group);
+        match &self.instance_id {
+            Some(instance) => command.option("--instance-id", instance),
+            None => command.option("--member-id", &self.member_id),
+        }
     }
 
     fn preview(&self) -> Html {
@@ -236,7 +254,8 @@ impl Action for RemoveGroupMember {
     }
 
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
-        removal::remove_static_member(&self.group, &self.instance_id, &call.admin()).await?;
-        Ok(Done { message: format!("Removed member {}.", self.instance_id), next: links::group(&self.group) })
+        removal::remove_members(&self.group, &self.members, &call.admin()).await?;
+        let message = format!("Removed member {}.", self.instance_id.unwrap_or(self.member_id));
+        Ok(Done { message, next: links::group(&self.group) })
     }
 }

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 use super::json;
 use super::params::{
     self, CONTAINS, CURSOR, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, PARTITION, TOPIC, UNCOMMITTED,
+    UNDECODABLE,
 };
 use crate::records::{self, FoundRecord, LeaderWait, Output, Pieces, ReadOrder, Reading, RecordQuery, ScanLimits};
 use crate::route::Endpoint;
@@ -40,7 +41,21 @@ pub(super) const EVENTS: Endpoint = Endpoint {
     path: "/api/v1/topics/{topic}/events",
     summary: "Follows a topic by server-sent events: record, position, unread, deleted and end. Begins with the next \
               new record, unless there is `from`, `cursor` or the header Last-Event-ID.",
-    params: &[TOPIC, PARTITION, FROM, CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, FILTER, UNCOMMITTED, CURSOR],
+    params: &[
+        TOPIC,
+        PARTITION,
+        FROM,
+        CONTAINS,
+        IGNORE_CASE,
+        KEY,
+        KEY_HEX,
+        HEADER,
+        FIELD,
+        FILTER,
+        UNDECODABLE,
+        UNCOMMITTED,
+        CURSOR,
+    ],
     media_type: "text/event-stream",
     handle: |call| Box::pin(events(call)),
 };

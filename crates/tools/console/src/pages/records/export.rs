@@ -7,7 +7,8 @@ use bytes::Bytes;
 use client::Client;
 
 use super::params::{
-    self, CONTAINS, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED, UNTIL,
+    self, CONTAINS, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED,
+    UNDECODABLE, UNTIL,
 };
 use super::{csv, json};
 use crate::links;
@@ -43,6 +44,7 @@ pub(super) const EXPORT: Endpoint = Endpoint {
         HEADER,
         FIELD,
         FILTER,
+        UNDECODABLE,
         UNTIL,
         UNCOMMITTED,
     ],

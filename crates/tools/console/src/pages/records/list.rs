@@ -10,7 +10,7 @@ use super::columns::{COLUMNS, Columns};
 use super::json::RecordJson;
 use super::params::{
     self, CONDITIONS, CONTAINS, CURSOR, FIELD, FILTER, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION,
-    TOPIC, UNCOMMITTED, UNTIL, carry,
+    TOPIC, UNCOMMITTED, UNDECODABLE, UNTIL, carry,
 };
 use super::rows;
 use super::tally::SearchTally;
@@ -99,6 +99,7 @@ impl View for RecordList {
         HEADER,
         FIELD,
         FILTER,
+        UNDECODABLE,
         UNTIL,
         COLUMNS,
         UNCOMMITTED,
@@ -348,6 +349,7 @@ fn form(call: &Call) -> Html {
             order,
             FROM,
             UNTIL,
+            UNDECODABLE,
             IGNORE_CASE,
             UNCOMMITTED,
             limit,

@@ -11,6 +11,7 @@ use super::columns::{COLUMNS, Columns};
 use super::events::{Event, respond, send};
 use super::params::{
     self, CONTAINS, CURSOR, FIELD, FILTER, HEADER, IGNORE_CASE, KEY, KEY_HEX, PARTITION, TOPIC, UNCOMMITTED,
+    UNDECODABLE,
 };
 use super::rows;
 use crate::records::{self, LeaderWait, Output, ReadOrder, Reading, RecordQuery, ScanLimits};
@@ -34,6 +35,7 @@ pub(super) const LIVE: Endpoint = Endpoint {
         HEADER,
         FIELD,
         FILTER,
+        UNDECODABLE,
         COLUMNS,
         UNCOMMITTED,
         CURSOR,

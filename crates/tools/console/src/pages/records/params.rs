@@ -4,6 +4,7 @@ use admin::datetime;
 use admin::records::expression::{Expression, ExpressionFailures};
 use admin::records::hex;
 use admin::records::start_position::{StartPosition, read_from};
+use admin::records::undecodable::Undecodable;
 use client::{Isolation, JsonField, Offset, PartitionIndex, RecordFilter, Start, Timestamp};
 
 use crate::records::{Decoding, RangeEnd, ReadOrder, RecordQuery};
@@ -38,6 +39,17 @@ pub(super) const FILTER: Param = Param::new(
     "A condition in CEL, with the variables key, value, headers, offset and timestamp.",
 )
 .example(r#"value.status == "paid" && value.total > 800"#);
+pub(super) const UNDECODABLE: Param = Param::new(
+    "undecodable",
+    "Doesn't decode",
+    ParamKind::Choice(&[
+        ("", "Any record"),
+        ("value", "Value by schema"),
+        ("key", "Key by schema"),
+        ("json", "Value as JSON"),
+    ]),
+    "Finds the records whose value or key doesn't decode by a registered schema, or whose value isn't JSON either.",
+);
 pub(super) const PARTITION: Param =
     Param::new("partition", "Partition", ParamKind::Integer, "The only partition to read. Without it, all are read.");
 pub(super) const FROM: Param = Param::new(
@@ -84,8 +96,8 @@ pub(super) const OFFSET: Param =
     Param::new("offset", "Offset", ParamKind::Fixed, "The offset of the record.").required();
 
 /// The parameters that decide whether a record matches, wherever a read begins.
-pub(super) const CONDITIONS: [Param; 9] =
-    [CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, FILTER, PARTITION, UNCOMMITTED];
+pub(super) const CONDITIONS: [Param; 10] =
+    [CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, FILTER, UNDECODABLE, PARTITION, UNCOMMITTED];
 
 /// Returns the query of a request that has the parameter [`ORDER`].
 pub(super) fn query(call: &Call) -> Result<RecordQuery, Problem> {
@@ -153,6 +165,9 @@ fn filter(call: &Call, failures: &ExpressionFailures) -> Result<RecordFilter, Pr
         let added = Expression::parse(text, call.required(&TOPIC)).and_then(|one| one.added_to(filter, failures));
         filter = added.map_err(|why| invalid(&FILTER, &why))?;
     }
+    if let Some(what) = Undecodable::ALL.into_iter().find(|what| call.text(&UNDECODABLE) == Some(what.name())) {
+        filter = what.added_to(filter);
+    }
     Ok(match call.text(&CONTAINS) {
         Some(text) if call.flag(&IGNORE_CASE) => filter.text_in_any_case(text),
         Some(text) => filter.text(text),
@@ -162,7 +177,7 @@ fn filter(call: &Call, failures: &ExpressionFailures) -> Result<RecordFilter, Pr
 
 /// Returns whether the request has a condition on the content of records.
 pub(super) fn is_search(call: &Call) -> bool {
-    [CONTAINS, KEY, KEY_HEX, HEADER, FIELD, FILTER].iter().any(|param| call.text(param).is_some())
+    [CONTAINS, KEY, KEY_HEX, HEADER, FIELD, FILTER, UNDECODABLE].iter().any(|param| call.text(param).is_some())
 }
 
 /// Splits `NAME=VALUE` or `NAME`.
@@ -215,6 +230,10 @@ pub(super) fn command(call: &Call, limit: usize) -> Command {
         .option_some("--filter", filter)
         .option_some("--contains", call.text(&CONTAINS))
         .flag("--ignore-case", call.flag(&IGNORE_CASE) && call.text(&CONTAINS).is_some())
+        .flag(
+            &format!("--undecodable={}", call.text(&UNDECODABLE).unwrap_or_default()),
+            call.text(&UNDECODABLE).is_some(),
+        )
         .flag("--read-uncommitted", call.flag(&UNCOMMITTED))
         .option("--format", "full")
 }

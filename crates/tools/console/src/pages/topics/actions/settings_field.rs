@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use admin::key_value::key_value;
+use admin::key_value::config_value;
 use admin::topics::configs::in_units;
 use client::ErrorCode;
 use maud::{Html, html};
@@ -31,7 +31,8 @@ pub fn lines<'c>(call: &'c Call, param: &Param) -> Result<Vec<&'c str>, Problem>
 pub fn parse(call: &Call, param: &Param) -> Result<Settings, Problem> {
     let mut settings = Settings::new();
     for line in lines(call, param)? {
-        let (key, value) = key_value(line).map_err(|error| Problem::invalid(param, format!("`{line}`: {error}.")))?;
+        let (key, value) =
+            config_value(line).map_err(|error| Problem::invalid(param, format!("`{line}`: {error}.")))?;
         if settings.insert(key.trim().to_owned(), value.trim().to_owned()).is_some() {
             return Err(Problem::invalid(param, format!("`{}` occurs twice.", key.trim())));
         }

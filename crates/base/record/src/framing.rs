@@ -29,7 +29,10 @@ impl std::fmt::Display for SchemaId {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             SchemaId::Number(number) => write!(out, "{number}"),
-            SchemaId::Guid(bytes) => write!(out, "{}", uuid::Uuid::from_bytes(*bytes)),
+            SchemaId::Guid(bytes) => {
+                let digits = format!("{:032x}", u128::from_be_bytes(*bytes));
+                write!(out, "{}", [0..8, 8..12, 12..16, 16..20, 20..32].map(|part| &digits[part]).join("-"))
+            }
         }
     }
 }
@@ -49,6 +52,7 @@ pub struct Framed<'a> {
 impl<'a> Framed<'a> {
     /// Returns the parts of `data`, or `None` if it names no schema. `header` is the value of the record's last
     /// [`KEY_HEADER`] or [`VALUE_HEADER`], and goes first.
+    #[inline]
     pub fn of(data: &'a [u8], header: Option<&'a [u8]>) -> Option<Framed<'a>> {
         match header.and_then(split_id) {
             Some((id, indexes)) => Some(Framed { id, indexes: Some(indexes), payload: data }),
@@ -61,6 +65,7 @@ impl<'a> Framed<'a> {
     }
 }
 
+#[inline]
 fn split_id(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
     match bytes.split_first()? {
         (0, rest) => rest.split_first_chunk().map(|(id, rest)| (SchemaId::Number(i32::from_be_bytes(*id)), rest)),

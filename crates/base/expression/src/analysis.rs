@@ -1,4 +1,4 @@
-//! Checks an expression before its first record: its names must exist, and its cost must be linear in a record's size.
+//! Checks an expression before its first use: its names must exist, and its cost must be linear in the size of its input.
 
 use std::collections::HashMap;
 
@@ -6,8 +6,8 @@ use cel::IdedExpr;
 use cel::common::ast::{CallExpr, ComprehensionExpr, Expr, LiteralValue, operators};
 use regex::{Regex, RegexBuilder};
 
-use super::variables::{NAMES, Wanted};
-use crate::invalid_input::InvalidInput;
+use crate::dialect::{Dialect, InvalidExpression};
+use crate::wanted::Wanted;
 
 /// The largest depth of a syntax tree, which the evaluation descends.
 const DEPTH_MAX: usize = 24;
@@ -30,17 +30,18 @@ pub(super) struct Analysis {
 }
 
 /// The place of a node in its tree.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy)]
 struct Scope<'t> {
+    dialect: &'t Dialect,
     depth: usize,
     /// The innermost `exists` or `all` around the node.
     within: Option<&'t ComprehensionExpr>,
 }
 
 impl Analysis {
-    pub fn of(tree: &IdedExpr) -> Result<Analysis, InvalidInput> {
+    pub fn of(tree: &IdedExpr, dialect: &Dialect) -> Result<Analysis, InvalidExpression> {
         let mut analysis = Analysis::default();
-        analysis.visit(tree, Vec::new(), Scope::default()).map(|()| analysis)
+        analysis.visit(tree, Vec::new(), Scope { dialect, depth: 0, within: None }).map(|()| analysis)
     }
 
     /// Checks `node`. `selected` has the fields that are selected from its value, the last one first.
@@ -49,7 +50,7 @@ impl Analysis {
         node: &'t IdedExpr,
         mut selected: Vec<&'t str>,
         scope: Scope<'t>,
-    ) -> Result<(), InvalidInput> {
+    ) -> Result<(), InvalidExpression> {
         demand(scope.depth < DEPTH_MAX, "the expression is nested too deeply")?;
         let scope = Scope { depth: scope.depth + 1, ..scope };
         match &node.expr {
@@ -74,7 +75,7 @@ impl Analysis {
             Expr::Comprehension(each) => {
                 let is_test = matches!(each.accu_init.expr, Expr::Literal(LiteralValue::Boolean(_)));
                 demand(is_test, "of the macros for lists, only exists and all are available")?;
-                demand(is_field(&each.iter_range), "exists and all take only a field of the record")?;
+                demand(is_field(&each.iter_range), "exists and all take only a field")?;
                 self.visit(&each.iter_range, Vec::new(), scope)?;
                 self.visit(&each.loop_step, Vec::new(), Scope { within: Some(each), ..scope })
             }
@@ -82,22 +83,23 @@ impl Analysis {
         }
     }
 
-    fn visit_variable(&mut self, name: &str, selected: &[&str], scope: Scope<'_>) -> Result<(), InvalidInput> {
+    fn visit_variable(&mut self, name: &str, selected: &[&str], scope: Scope<'_>) -> Result<(), InvalidExpression> {
         if let Some(ComprehensionExpr { iter_var, accu_var, .. }) = scope.within {
             return demand(
                 name == iter_var || name == accu_var,
                 &format!("this exists or all may use only `{iter_var}`"),
             );
         }
+        let Dialect { variables, main_variable: main, .. } = scope.dialect;
         demand(
-            NAMES.contains(&name),
-            &format!("`{name}` is unknown: write value.{name} for a field, or \"{name}\" for a text"),
+            variables.contains(&name),
+            &format!("`{name}` is unknown: write {main}.{name} for a field, or \"{name}\" for a text"),
         )?;
         self.variables.add(std::iter::once(name).chain(selected.iter().rev().copied()));
         Ok(())
     }
 
-    fn check_call(&mut self, call: &CallExpr) -> Result<(), InvalidInput> {
+    fn check_call(&mut self, call: &CallExpr) -> Result<(), InvalidExpression> {
         match (call.func_name.as_str(), call.target.is_some(), &call.args[..]) {
             (operators::ADD, ..) => {
                 self.additions += 1;
@@ -118,7 +120,7 @@ impl Analysis {
         }
     }
 
-    fn compile(&mut self, pattern: &IdedExpr) -> Result<(), InvalidInput> {
+    fn compile(&mut self, pattern: &IdedExpr) -> Result<(), InvalidExpression> {
         let Expr::Literal(LiteralValue::String(pattern)) = &pattern.expr else {
             return demand(false, "matches takes a pattern in quotes");
         };
@@ -129,7 +131,7 @@ impl Analysis {
             regex::Error::Syntax(text) => format!("the pattern: {}", text.rsplit("error: ").next().unwrap_or_default()),
             _ => "the pattern is too large; use + or * in place of a long repetition".to_owned(),
         });
-        self.patterns.insert(pattern.inner().to_owned(), compiled.map_err(InvalidInput::new)?);
+        self.patterns.insert(pattern.inner().to_owned(), compiled.map_err(InvalidExpression::new)?);
         Ok(())
     }
 }
@@ -172,6 +174,6 @@ fn is_field(node: &IdedExpr) -> bool {
     }
 }
 
-fn demand(holds: bool, otherwise: &str) -> Result<(), InvalidInput> {
-    if holds { Ok(()) } else { Err(InvalidInput::new(otherwise)) }
+fn demand(holds: bool, otherwise: &str) -> Result<(), InvalidExpression> {
+    if holds { Ok(()) } else { Err(InvalidExpression::new(otherwise)) }
 }
