@@ -1,15 +1,18 @@
 //! Tests that `ottla erase` leaves no value in any file, and that its receipt claims no more than that.
 
 use std::fs;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::process::Command;
 
+use client::{BrokerId, PartitionIndex, TopicPartition};
 use harness::Broker;
 use harness::batch::Record;
 use harness::tools::run;
 use serde_json::Value;
 
 use super::{json_lines, ottla};
+use crate::client_library::{block_on, connect};
 use crate::operations::links::{CREATE, on, pair, write};
 use crate::replication::Nodes;
 use crate::transactions::writer::Writer;
@@ -91,19 +94,26 @@ fn the_receipt_names_what_was_not_erased() {
     on(&broker, "topic delete old");
     let quarantine = broker.data_dir().join("quarantine/customers-0");
     fs::create_dir_all(&quarantine).unwrap();
-    fs::write(quarantine.join("00000000000000000000.log"), broker.segment("customers", 0)).unwrap();
+    fs::write(quarantine.join("00000000000000000000-0-92"), broker.segment("customers", 0)).unwrap();
     let orders = broker.segment("orders", 0);
 
     let receipt = erase(&broker, "--key alice --topic customers orders --execute", 0);
     let expected = format!(
         "records topic `orders`\ntombstones the tombstones in topic `customers`, which have only the key\n\
          fork fork `drill`\ntopic topic `clicks`\nkept_topic deleted topic `old`\n\
-         set_aside {}/00000000000000000000.log on node 1\nbackup backups, if there are any; the cluster knows of none\n",
+         set_aside {}/00000000000000000000-0-92 on node 1\nbackup backups, if there are any; the cluster knows of none\n",
         quarantine.display()
     );
     assert_eq!(places(&receipt), expected);
     assert!(receipt["may_remain"][0]["ends"].as_str() > receipt["time"].as_str(), "{receipt}");
     assert_eq!((files_with_secret(&broker.data_dir()).len(), broker.segment("orders", 0)), (3, orders));
+
+    // A record that consumers no longer get is still in its segment.
+    write(&broker, "orders -K", "bob:stays");
+    on(&broker, "topic delete-records orders --partition 0 --before 1");
+    assert!(places(&erase(&broker, "--key alice --topic orders --execute", 0)).contains("topic topic `orders`"));
+    let remedy = receipt["may_remain"][0]["remedy"].as_str().unwrap();
+    on(&broker, remedy.strip_prefix("ottla ").unwrap());
 }
 
 #[test]
@@ -153,4 +163,52 @@ fn a_mirror_is_only_compacted_and_an_internal_topic_is_refused() {
 
     on(&source, "consume customers --group readers");
     assert_eq!(erase(&source, "--key alice --topic customers __consumer_offsets --execute", 1), Value::Null);
+}
+
+#[test]
+fn a_key_with_a_schema_goes_although_no_consumer_gets_it() {
+    let (broker, schema) = (Broker::own(&[]), tempfile::NamedTempFile::with_suffix(".avsc").unwrap());
+    fs::write(&schema, r#""string""#).unwrap();
+    on(&broker, "topic create customers --config cleanup.policy=compact,delete");
+    for subject in ["customers-key", "customers-value"] {
+        on(&broker, &format!("schema register {subject} {}", schema.path().display()));
+    }
+    write(&broker, "customers -K --encode --key-subject customers-key", r#""alice":"SECRET" "bob":"stays""#);
+    on(&broker, "topic delete-records customers --partition 0 --before 1");
+    erase(&broker, ERASE, 0);
+    assert_eq!(files_with_secret(&broker.data_dir()), [""; 0]);
+}
+
+#[test]
+fn the_journal_of_a_node_that_has_lost_the_replica_goes_too() {
+    let nodes = Nodes::start_with(3, &["--durable"]);
+    on(nodes.node(1), &format!("{CREATE_TABLE} --partitions 3 --config file.delete.delay.ms=0"));
+    nodes.until_in_sync("customers");
+    let others = Vec::from_iter((0..30).map(|key| format!("{key}:other"))).join(" ");
+    write(nodes.node(1), "customers -K", &others);
+    write(nodes.node(1), "customers -K", &format!("alice:SECRET {others}"));
+    let moves = (0..3).map(|index| {
+        (TopicPartition { topic: "customers".into(), partition: PartitionIndex(index) }, vec![BrokerId(1)])
+    });
+    block_on(async { connect(&nodes.addresses()).await.admin().reassign(&Vec::from_iter(moves)).await.unwrap() });
+    let left = |id: i32| files_with_secret(&nodes.node(id).data_dir());
+    assert_eventually!([2, 3].map(left).concat().iter().all(|file| file.contains(".ottla-flushes-")), "{:?}", left(2));
+    erase(nodes.node(1), ERASE, 0);
+    assert_eq!([1, 2, 3].map(left).concat(), [""; 0]);
+}
+
+#[test]
+fn damage_that_the_search_meets_is_repaired() {
+    let nodes = Nodes::start(3);
+    on(nodes.node(1), CREATE_TABLE);
+    nodes.until_in_sync("customers");
+    write(nodes.node(1), "customers -K", "alice:SECRET bob:stays");
+    let follower = nodes.node(nodes.others(nodes.partitions("customers")[0].leader)[0]);
+    assert_eventually!(!files_with_secret(&follower.data_dir()).is_empty(), "{}", follower.stderr());
+    on(nodes.node(1), "topic alter customers --set file.delete.delay.ms=0");
+    let segment = follower.partition_dir("customers", 0).join("00000000000000000000.log");
+    fs::File::options().write(true).open(segment).unwrap().write_all_at(b"?", 63).unwrap();
+    let named = places(&erase(nodes.node(1), &format!("{ERASE} --timeout 50s"), 0));
+    let left = (1..=3).flat_map(|id| files_with_secret(&nodes.node(id).data_dir()));
+    left.for_each(|file| assert!(named.contains(&file), "{file} is missing in {named}"));
 }

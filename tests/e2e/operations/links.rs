@@ -254,7 +254,7 @@ fn assert_migrates(source: &Broker, target: &Broker) {
     let named = "the records of `later` that were not copied begin at offset 1 of partition 0";
     assert!(until_shown(target, "lacks 1 offset")["notes"].to_string().contains(named));
     on(source, "topic alter later --partitions 2");
-    write(source, "later --partition 1", "in a partition that the mirror lacks");
+    write(source, "later --partition 1", "in-a-partition-that-the-mirror-lacks");
     until_shown(target, "lacks 2 offsets");
     let named = format!("at the source, {named}, offset 0 of partition 1");
     assert_eq!(on(target, "link delete old")[0]["notes"], json!([named]));

@@ -1,7 +1,10 @@
 //! Tests that a leader refuses records without a registered schema id, where the topic asks for that.
 
-use harness::Broker;
+use harness::batch::{self, Identity, Record};
+use harness::connection::Connection;
 use harness::tools::run;
+use harness::{Broker, signal};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::cli::ottla;
@@ -59,6 +62,8 @@ fn the_id_may_be_in_a_header_or_of_another_strategy() {
     let strategy = "io.confluent.kafka.serializers.subject.RecordNameStrategy";
     on(&broker, &format!("topic alter orders --set confluent.value.subject.name.strategy={strategy}"));
     assert_eq!(produce(&broker, "orders", &in_header), "");
+    let of_topic = json!({"value_hex": register(&broker, "other-value", "b")});
+    assert!(produce(&broker, "orders", &of_topic).contains("no subject of a record type has"));
 }
 
 #[test]
@@ -85,4 +90,28 @@ fn a_link_copies_records_from_before_the_validation() {
         "{}",
         standby.stderr()
     );
+}
+
+#[test]
+fn no_batch_passes_one_that_waits_for_the_registry() {
+    let nodes = Nodes::start(3);
+    on(nodes.node(1), &format!("topic create orders --partitions 3 {VALUES}"));
+    let [known, new] = ["a", "b"].map(|name| register(nodes.node(1), "orders-value", name));
+    nodes.until_in_sync("orders");
+    let registry = nodes.partitions("_schemas")[0].leader;
+    let partition = nodes.partitions("orders").into_iter().find(|partition| partition.leader != registry).unwrap();
+    let mut leader = Connection::open(nodes.node(partition.leader));
+    leader.await_leader("orders", partition.index);
+    let mut send = |identity, id: &str| {
+        let value = i64::from_str_radix(id, 16).unwrap().to_be_bytes()[3..].to_vec();
+        leader.produce("orders", partition.index, batch::encode(identity, &[Record::of(value)]))
+    };
+    let numbered = |sequence| Identity { producer_id: 7, epoch: 0, sequence };
+    send(Identity::NONE, &known).unwrap();
+    signal(nodes.node(registry), Signal::STOP);
+    let refused = [send(numbered(0), &new), send(numbered(1), &known)];
+    signal(nodes.node(registry), Signal::CONT);
+    assert!(refused.iter().all(Result::is_err), "{refused:?}");
+    assert_eventually!(send(numbered(0), &new) == Ok(1), "{}", nodes.node(partition.leader).stderr());
+    assert_eventually!(send(numbered(1), &known) == Ok(2), "{}", nodes.node(partition.leader).stderr());
 }

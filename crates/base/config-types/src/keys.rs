@@ -32,3 +32,12 @@ pub const TOPIC_RULE: &str = "ottla.topic.rule.";
 pub const KEY_SCHEMA_VALIDATION: &str = "confluent.key.schema.validation";
 /// The topic config with which the leader refuses values without the id of a registered schema.
 pub const VALUE_SCHEMA_VALIDATION: &str = "confluent.value.schema.validation";
+/// The strategy by which validation names subjects unless a topic has another.
+pub const DEFAULT_SUBJECT_STRATEGY: &str = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
+/// The defaults of the configs for validation. DescribeConfigs leaves them out, because Apache Kafka has none.
+pub const VALIDATION_DEFAULTS: [(&str, &str); 4] = [
+    (KEY_SCHEMA_VALIDATION, "false"),
+    (VALUE_SCHEMA_VALIDATION, "false"),
+    ("confluent.key.subject.name.strategy", DEFAULT_SUBJECT_STRATEGY),
+    ("confluent.value.subject.name.strategy", DEFAULT_SUBJECT_STRATEGY),
+];

@@ -1,4 +1,4 @@
-//! Checks an expression before its first use: its names must exist, and its cost must be linear in the size of its input.
+//! Checks an expression before its first use: its names must exist, and its cost must be linear in its input.
 
 use std::collections::HashMap;
 

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 pub use config_types::keys::TOPIC_RULE as PREFIX;
+use config_types::keys::VALIDATION_DEFAULTS;
 use expression::{CheckedExpression, Dialect, Value};
 
 use crate::Refusal;
@@ -94,7 +95,8 @@ const FIELDS: [&str; 4] = ["name", "partitions", "replication_factor", "configs"
 
 impl TopicFacts {
     fn value(&self) -> Value {
-        let configs: HashMap<&str, Value> = self.configs.iter().map(|(key, value)| (&**key, typed(value))).collect();
+        let configs = VALIDATION_DEFAULTS.into_iter().chain(self.configs.iter().map(|(key, value)| (&**key, &**value)));
+        let configs: HashMap<&str, Value> = configs.map(|(key, value)| (key, typed(value))).collect();
         let count = |count: usize| Value::Int(count as i64);
         let values =
             [self.name.as_str().into(), count(self.partitions), count(self.replication_factor), configs.into()];
@@ -125,6 +127,7 @@ mod tests {
             (r#"topic.partitions <= 12 || user == "admin""#, "rule `r`: no"),
             (r#"topic.configs["retention.ms"] > 0"#, "rule `r`: no"),
             (r#"topic.configs["retention"] > 0"#, "the rule has failed"),
+            (r#"!topic.configs["confluent.value.schema.validation"]"#, "holds"),
             ("topic.replicas >= 3", "a topic has no `replicas`"),
             ("partitions < 3", "write topic.partitions"),
             ("topic.partitions + 1", "a condition is expected"),

@@ -53,7 +53,9 @@ impl<'k> KeySearch<'k> {
         let mut segments = Vec::new();
         for segment in list.from(log.log_start_offset()).iter().filter(|one| one.base_offset <= end.segment) {
             let file = files::path(&path, segment.base_offset, files::LOG);
-            self.read_file(dir.disk(), &file, Some(segment.bytes_before(end).into()))?;
+            let read = self.read_file(dir.disk(), &file, Some(segment.bytes_before(end).into()));
+            // The scrubber repairs damage, and leaves a segment alone that was only deleted meanwhile.
+            read.inspect_err(|_| segment.suspect())?;
             segments.push(file);
         }
         // The names of segments sort like their offsets. One that has begun since has only later records.
@@ -61,7 +63,7 @@ impl<'k> KeySearch<'k> {
             let is_named_so = file.parent() == Some(&path) && file.extension().is_some_and(|end| end == files::LOG);
             is_named_so && (segments.binary_search(file).is_ok() || segments.last().is_some_and(|last| file > last))
         };
-        let others = files_with_batches(dir.disk(), &path)?.into_iter().filter(|file| !is_segment(file));
+        let others = files_below(dir.disk(), &path)?.into_iter().filter(|file| has_batches(file) && !is_segment(file));
         Ok(others.filter(|file| self.may_have_value(dir.disk(), file)).collect())
     }
 
@@ -72,18 +74,22 @@ impl<'k> KeySearch<'k> {
     /// A directory can't be listed.
     pub fn set_aside_files(&self, dir: &LogDir, topic: &str) -> io::Result<Vec<PathBuf>> {
         let (disk, quarantine) = (dir.disk(), dir.path().join(QUARANTINE));
-        let leftovers = dir.listing().contents()?.leftovers.into_iter();
-        let leftovers = leftovers.filter(|one| one.is_of(topic) && one.kind != LeftoverPartitionDirKind::Future);
-        let mut dirs: Vec<_> = leftovers.map(|one| dir.path().join(one.name)).collect();
-        if disk.exists(&quarantine)? {
-            let logs = disk.read_dir(&quarantine)?.into_iter().map(|entry| entry.name);
-            let logs = logs.filter(|name| name.rsplit_once('-').is_some_and(|(of, _)| of == topic));
-            dirs.extend(logs.map(|name| quarantine.join(name)));
+        let (contents, mut files) = (dir.listing().contents()?, Vec::new());
+        for leftover in contents.leftovers.iter().filter(|one| one.is_of(topic)) {
+            // A deleted topic that is kept is named as a whole, and an undelete needs its files.
+            let is_kept = dir.listing().leftover_topic_id(leftover)?.is_some_and(|id| contents.kept.contains(&id));
+            if !is_kept && leftover.kind != LeftoverPartitionDirKind::Future {
+                files.extend(
+                    files_below(disk, &dir.path().join(&leftover.name))?.into_iter().filter(|file| has_batches(file)),
+                );
+            }
         }
-        let mut files = Vec::new();
-        for dir in dirs {
-            files.extend(files_with_batches(disk, &dir)?.into_iter().filter(|file| self.may_have_value(disk, file)));
+        let logs = if disk.exists(&quarantine)? { disk.read_dir(&quarantine)? } else { Vec::new() };
+        for log in logs.iter().filter(|log| log.is_dir && log.name.rsplit_once('-').is_some_and(|(of, _)| of == topic))
+        {
+            files.extend(files_below(disk, &quarantine.join(&log.name))?);
         }
+        files.retain(|file| self.may_have_value(disk, file));
         Ok(files)
     }
 
@@ -148,14 +154,18 @@ impl<'k> KeySearch<'k> {
     }
 }
 
-/// Returns the files in `dir` and below that have batches, whatever follows the extension of a segment.
-fn files_with_batches(disk: &Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
+/// Returns whether a file in the directory of a log has batches, whatever follows the extension of a segment.
+fn has_batches(file: &Path) -> bool {
+    file.file_name().is_some_and(|name| name.to_string_lossy().split('.').skip(1).any(|part| part == files::LOG))
+}
+
+/// Returns the files in `dir` and in its directories.
+fn files_below(disk: &Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in disk.read_dir(dir)? {
-        if entry.is_dir {
-            files.extend(files_with_batches(disk, &dir.join(entry.name))?);
-        } else if entry.name.split('.').skip(1).any(|part| part == files::LOG) {
-            files.push(dir.join(entry.name));
+        match entry.is_dir {
+            true => files.extend(files_below(disk, &dir.join(entry.name))?),
+            false => files.push(dir.join(entry.name)),
         }
     }
     Ok(files)

@@ -405,6 +405,12 @@ impl ProducerState {
                 SequenceCheckResult::Rejected(SequenceError::OutsideTransaction { producer_id })
             }
             None if base_sequence == expected => SequenceCheckResult::Next,
+            None if header.attributes.is_transactional()
+                && self.transaction_start.is_none()
+                && base_sequence < expected =>
+            {
+                SequenceCheckResult::Rejected(SequenceError::OfEndedTransaction { producer_id })
+            }
             None => SequenceCheckResult::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected }),
         }
     }

@@ -3,6 +3,7 @@
 pub mod activity;
 pub mod client_software;
 pub mod connection_limits;
+pub mod deferred_batches;
 pub mod known_subjects;
 pub mod produce_rate;
 pub mod recompression_budget;
@@ -42,6 +43,8 @@ pub struct Clients {
     pub small_producers: SmallProducers,
     /// The schema ids that producers may use in topics with validation.
     pub known_subjects: known_subjects::KnownSubjects,
+    /// The batches for such topics that must come again before later ones.
+    pub deferred_batches: deferred_batches::DeferredBatches,
     /// The sessions of this node's console, once it is in use.
     pub console_sessions: OnceLock<ConsoleSessions>,
 }
@@ -59,6 +62,7 @@ impl Clients {
             telemetry: ClientTelemetryRegistry::default(),
             connection_limits: DynamicConnectionLimits::default(),
             recompression_budget: RecompressionBudget::new(config.request_budget_bytes),
+            deferred_batches: deferred_batches::DeferredBatches::default(),
             known_subjects: known_subjects::KnownSubjects::default(),
             small_producers: SmallProducers::default(),
             console_sessions: OnceLock::new(),

@@ -16,6 +16,11 @@ pub fn requester(node: &Node, principal: &str) -> Option<Arc<Requester>> {
         let defaults = ConfigLayers::new(&node.config, view.image().as_ref()).new_topic(&no_own).into_iter();
         let topic_defaults = defaults.filter_map(|one| Some((one.name.to_owned(), one.value?.into_owned()))).collect();
         let user = principal.strip_prefix("User:").unwrap_or(principal).to_owned();
-        Arc::new(Requester { user, topic_defaults, is_exempt: is_internal })
+        Arc::new(Requester {
+            user,
+            topic_defaults,
+            is_exempt: is_internal,
+            registry_topic: node.config.registry.topic.to_string(),
+        })
     })
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use admin::access::{acls, quotas};
 use admin::escape::on_one_line;
-use client::{Acl, Operation, Pattern, QuotaOwner, ResourceType};
+use client::{Acl, Operation, Pattern, Permission, QuotaOwner, ResourceType};
 use serde_json::{Value, json};
 
 use crate::config_values::{is_set_by_ottla, rule_names};
@@ -96,7 +96,7 @@ pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
             add(owns.of(Kind::Topic, name), Some(entry), Surplus::TopicConfig(name.clone(), key.clone()));
         }
     }
-    for (name, configs) in state.groups.iter().filter(|(name, _)| !state.linked.groups.contains(*name)) {
+    for (name, configs) in state.groups.iter().filter(|(name, configs)| !state.linked.may_have_set(name, configs)) {
         let (entry, settings) = wanted.groups.get(name).map(|(entry, settings)| (entry, settings)).unzip();
         for key in added_keys(settings, configs) {
             add(owns.of(Kind::Group, name), entry, Surplus::GroupConfig(name.clone(), key.clone()));
@@ -137,7 +137,12 @@ fn added_keys<'s>(settings: Option<&Settings<String>>, configs: &'s Configs) -> 
 /// Returns the ACLs that a link may have copied: those for a mirror, and those of the same principals for groups and
 /// producers. Clients can't see who has created an ACL.
 fn copied_by_links(state: &ClusterState) -> BTreeSet<&Acl> {
-    let for_mirror = |acl: &&Acl| acl.resource_type == ResourceType::Topic && covers_any(acl, &state.linked.with_acls);
+    let for_mirror = |acl: &&Acl| {
+        // A link copies an allow for each mirror by its name.
+        let is_wide_allow =
+            acl.permission == Permission::Allow && (acl.pattern == Pattern::Prefixed || &*acl.resource_name == "*");
+        acl.resource_type == ResourceType::Topic && !is_wide_allow && covers_any(acl, &state.linked.with_acls)
+    };
     let principals: BTreeSet<&str> =
         state.acls.iter().flatten().filter(for_mirror).map(|acl| &*acl.principal).collect();
     let for_client = |acl: &Acl| {

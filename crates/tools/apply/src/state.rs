@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use admin::access::acls;
 use client::{Acl, AclFilter, Admin, ConfigOrigin, ConfigResource, ErrorCode, QuotaOwner, RequestError, TopicId};
+use regex::Regex;
 
 use crate::listing;
 use crate::ownership::Kind;
@@ -40,7 +41,17 @@ pub(crate) struct Linked {
     pub mirrors: BTreeSet<String>,
     /// The mirrors of the links that copy ACLs.
     pub with_acls: BTreeSet<String>,
-    pub groups: BTreeSet<String>,
+    /// The patterns for the groups of the links that run.
+    groups: Vec<Regex>,
+}
+
+impl Linked {
+    /// Returns whether a link may have set the `configs` of `group`. It copies those of the share groups that it names.
+    pub fn may_have_set(&self, group: &str, configs: &Configs) -> bool {
+        let is_of_share_group = |key: &String| key.starts_with("share.") || key.starts_with("errors.deadletterqueue.");
+        let mut own = configs.iter().filter(|(_, config)| config.is_own()).map(|(key, _)| key);
+        own.any(is_of_share_group) && self.groups.iter().any(|pattern| pattern.is_match(group))
+    }
 }
 
 #[derive(Debug)]
@@ -187,7 +198,8 @@ impl ClusterState {
             let mirrors = || status.mirrors.iter().map(|mirror| mirror.mirror.name.to_string());
             self.linked.mirrors.extend(mirrors());
             self.linked.with_acls.extend(mirrors().filter(|_| status.link.settings.copies_acls));
-            self.linked.groups.extend(status.report.source_groups.iter().map(ToString::to_string));
+            let patterns = status.link.settings.groups.iter().filter(|_| !status.link.state.has_ended());
+            self.linked.groups.extend(patterns.filter_map(|pattern| Regex::new(&format!("^(?:{pattern})$")).ok()));
         }
         Ok(())
     }

@@ -98,6 +98,7 @@ fn what_a_link_has_set_is_no_drift() {
     let (source, profiles) = (Broker::own(&SUPER_USER), tempfile::tempdir().unwrap());
     let acls = "acls: [{user: a, topic: orders, operations: read}, {user: a, group: g, operations: read}]";
     apply(&source, &format!("topics: [{{name: orders, configs: {{retention.ms: -1}}}}]\n{acls}"), &[], 0);
+    apply(&source, "groups: [{name: idle, configs: {share.auto.offset.reset: earliest}}]", &[], 0);
     std::fs::write(profiles.path().join("old.properties"), format!("bootstrap.servers={}", source.bootstrap()))
         .unwrap();
     let dir = format!("ottla.link.profiles.dir={}", profiles.path().display());
@@ -105,7 +106,10 @@ fn what_a_link_has_set_is_no_drift() {
     let standby = Broker::on_data_of(profiles.path().join("data"), &unused_address(), &options);
     printed(&standby, &["link", "create", "old", "--topics", "orders", "--acls"]);
     assert_eventually!(printed(&standby, &["export"]).contains("group: g"), "the link has copied no ACLs");
+    assert_eventually!(printed(&standby, &["export"]).contains("name: idle"), "the link has copied no group's configs");
     for topics in ["", "topics: [{name: orders}]"] {
         apply(&standby, &format!("owns: [{{cluster: true}}]\n{topics}"), &["--check"], 0);
     }
+    apply(&standby, "acls: [{user: mallory, topic: '*', operations: all}]", &[], 0);
+    assert!(apply(&standby, "owns: [{cluster: true}]", &["--check"], 5)[0].contains("mallory"));
 }

@@ -1,10 +1,12 @@
 //! Tests that the controller holds clients' changes of topics against an operator's rules.
 
+use client::{BrokerId, NewTopic, PartitionIndex, TopicPartition};
 use harness::Broker;
 use harness::tools::run;
 
 use super::{apply, printed};
 use crate::cli::ottla;
+use crate::client_library::{block_on, connect};
 use crate::cluster::ended;
 use crate::replication::Nodes;
 
@@ -49,7 +51,15 @@ fn only_a_new_violation_is_refused() {
         listed.ends_with("<= 4\ntopic `old` breaks rule `small`: ask the platform team for more than 4 partitions\n"),
         "{listed}"
     );
-    assert_judged(&broker, "topic delete old", "");
+    for (line, rule) in [
+        ("topic delete old", ""),
+        ("topic undelete old --config retention.ms=-1", "expires"),
+        ("topic undelete old tmp-old", "prefix"),
+        ("topic undelete old", ""),
+        ("topic create _schemas --config retention.ms=-1 --config cleanup.policy=compact", ""),
+    ] {
+        assert_judged(&broker, line, rule);
+    }
 }
 
 #[test]
@@ -78,4 +88,30 @@ fn each_node_obeys_the_rules() {
         assert_eq!(run(&mut ottla(nodes.node(id), &["produce", "tmp-1"]), b"one\n").status.code(), Some(1));
     }
     assert_eq!(nodes.ottla(&["topic", "list", "--json"], "").lines().count(), 1);
+}
+
+#[test]
+fn a_topic_does_not_hide_behind_one_whose_name_collides() {
+    let broker = Broker::own(&[]);
+    apply(&broker, RULES, &[], 0);
+    let topics = [("a.b", 50), ("a_b", 50), ("fine", 1)];
+    let topics = topics.map(|(name, count)| NewTopic { partitions: Some(count), ..NewTopic::new(name) });
+    let created = block_on(async { connect(broker.bootstrap()).await.admin().create_topics(&topics).await.unwrap() });
+    assert_eq!(Vec::from_iter(created.iter().filter(|(_, result)| result.is_ok()).map(|(name, _)| name)), ["fine"]);
+}
+
+#[test]
+fn a_reassignment_can_be_cancelled_whatever_the_rules_say() {
+    let mut nodes = Nodes::start(3);
+    assert_judged(nodes.node(1), "topic create single --replication-factor 1", "");
+    apply(nodes.node(1), "rules: [{name: safe, check: topic.replication_factor >= 3}]", &[], 0);
+    let leader = nodes.partitions("single")[0].leader;
+    let absent = nodes.others(leader)[0];
+    nodes.node_mut(absent).stop();
+    let partition = TopicPartition { topic: "single".to_owned(), partition: PartitionIndex(0) };
+    block_on(async {
+        let admin = connect(nodes.node(leader).bootstrap()).await.admin();
+        admin.reassign(&[(partition.clone(), [1, 2, 3].map(BrokerId).to_vec())]).await.unwrap().remove(0).1.unwrap();
+        admin.cancel_reassignments(&[partition]).await.unwrap().remove(0).1.unwrap();
+    });
 }

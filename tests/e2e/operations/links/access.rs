@@ -245,5 +245,5 @@ fn a_request_reaches_only_the_profiles_of_the_operator_and_learns_no_secret() {
     let refused = block_on(async { connect(target.bootstrap()).await.admin().alter_link(&huge).await.unwrap_err() });
     assert!(refused.to_string().contains("at most 4194304 bytes"), "{refused}");
     assert!(on(&target, "link list").is_empty() && !target.stderr().contains(SECRET));
-    assert_refused(&Broker::own(&[]), CREATE, "ottla.link.profiles.dir");
+    assert_refused(&Broker::own(&["--set", "ottla.link.profiles.dir="]), CREATE, "ottla.link.profiles.dir");
 }

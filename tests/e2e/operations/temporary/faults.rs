@@ -163,7 +163,7 @@ fn a_rebalance_removes_a_member_which_joins_again() {
 fn a_transaction_after_an_abort_with_a_lost_acknowledgement_keeps_its_records() {
     // The abort comes before the retry, so librdkafka gives the next record the same sequence number.
     let program = r#"
-import os, subprocess, confluent_kafka
+import os, subprocess, sys, confluent_kafka
 settings = {"bootstrap.servers": os.environ["OTTLA_BOOTSTRAP"], "transactional.id": "a", "retry.backoff.ms": 1000}
 producer = confluent_kafka.Producer(settings)
 producer.init_transactions()
@@ -174,16 +174,17 @@ while not subprocess.check_output(["ottla", "consume", "notes", "--read-uncommit
 while True:
     producer.abort_transaction()
     producer.begin_transaction()
-    producer.produce("notes", "committed")
+    for value in sys.argv[1:]:
+        producer.produce("notes", value)
     try:
         producer.commit_transaction()
         break
     except confluent_kafka.KafkaException as failure:
         assert failure.args[0].txn_requires_abort(), failure"#;
     let python = harness::tools::python();
-    let script = format!(
-        "ottla fault lose-response --request Produce >&2; '{}' -c '{program}'; ottla consume notes",
-        python.display()
-    );
-    assert_eq!(Workplace::with_seed(SEED).script("--faults --seed seed.json", &script), "committed\n");
+    for values in ["one", "one two"] {
+        let lose = "ottla fault lose-response --request Produce >&2";
+        let script = format!("{lose}; '{}' -c '{program}' {values}; ottla consume notes | xargs", python.display());
+        assert_eq!(Workplace::with_seed(SEED).script("--faults --seed seed.json", &script).trim(), values);
+    }
 }

@@ -57,7 +57,8 @@ const OUR_FIELDS: [&str; 17] = [
 
 /// More fields that only `wire` has, each after the beginning of the names of its messages, because other messages have
 /// fields of the same name.
-const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 3] = [
+const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 4] = [
+    ("CreateTopicsRequest", ", user: \"\""),
     ("AllocateProducerIdsRequest", ", schema_id: -1"),
     ("AllocateProducerIdsResponse", ", previous_schema_id: -1"),
     ("WriteTxnMarkersRequest", ", base_timestamp: -1"),

@@ -2,7 +2,7 @@
 
 /// The values of the configs `confluent.*.subject.name.strategy`, in the order of [`SubjectStrategy`].
 pub const STRATEGIES: [&str; 3] = [
-    "io.confluent.kafka.serializers.subject.TopicNameStrategy",
+    config_types::keys::DEFAULT_SUBJECT_STRATEGY,
     "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy",
     "io.confluent.kafka.serializers.subject.RecordNameStrategy",
 ];

@@ -1,18 +1,24 @@
 //! Holds a client's request against the [rules for topics](crate::topic_rules).
 //!
-//! The request is decided once on trial, and its records are applied to a copy of the image. So a rule sees each topic
+//! The request is decided on trial, and its records are applied to a copy of the image. So a rule sees each topic
 //! as it would be, with all defaults, and no decision has to know of rules.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use record::BrokerId;
 
 use super::alter_configs::ConfigAlterationResult;
 use super::topics::create_partitions::PartitionCreationResult;
 use super::topics::create_topics::TopicCreationResult;
 use super::topics::reassignment::ReassignmentOutcome;
 use super::{MetadataOp, Reply};
+use crate::records::KeptTopicRecord;
 use crate::topic_rules::{PREFIX, TopicFacts, TopicRule};
 use crate::{ConfigResource, Image, Partition, Record, Refusal, Topic};
+
+/// The number of times that parts are taken out of one request. After that, all of it is refused.
+const TRIALS_MAX: usize = 3;
 
 /// The client whose request must keep the rules.
 #[derive(Debug)]
@@ -23,12 +29,17 @@ pub struct Requester {
     pub topic_defaults: BTreeMap<String, String>,
     /// Returns whether a topic is one of the cluster's own, for which no rule holds.
     pub is_exempt: fn(&str) -> bool,
+    /// The topic of the schema registry, for which no rule holds either.
+    pub registry_topic: String,
 }
 
-/// The parts that the rules have taken out of a request, as a reply with their refusals.
-#[derive(Default)]
-pub struct RuleRefusals {
-    refused: Option<Reply>,
+/// The parts that the rules have taken out of a request, in each trial.
+pub struct RuleRefusals(Vec<TakenParts>);
+
+/// The parts that one trial has taken out.
+struct TakenParts {
+    /// A reply with their refusals.
+    refused: Reply,
     /// The positions in the request of refused resources with configs, in ascending order.
     positions: Vec<usize>,
 }
@@ -49,6 +60,20 @@ pub fn enforce_rules(
     requester: &Requester,
     records_of: impl Fn(&MetadataOp) -> Result<Vec<Record>, Refusal>,
 ) -> Result<RuleRefusals, Refusal> {
+    let mut taken = Vec::new();
+    // Without a refused topic, another one may succeed that has failed beside it, as for a name that collides.
+    loop {
+        let violations = new_violations(image, &records_of(&carried_out(intent))?, requester)?;
+        match violations.values().next() {
+            None => return Ok(RuleRefusals(taken)),
+            Some(first) if taken.len() == TRIALS_MAX => return Err(first.clone()),
+            Some(first) => taken.push(take_out(intent, &violations).ok_or_else(|| first.clone())?),
+        }
+    }
+}
+
+/// Returns `intent` without the wish to only validate it.
+fn carried_out(intent: &MetadataOp) -> MetadataOp {
     let mut trial = intent.clone();
     match &mut trial {
         MetadataOp::CreateTopics(creation) => creation.validate_only = false,
@@ -56,40 +81,76 @@ pub fn enforce_rules(
         MetadataOp::AlterConfigs(alteration) => alteration.validate_only = false,
         _ => {}
     }
+    trial
+}
+
+/// Returns the refusal for each topic that `records` would make break another rule.
+fn new_violations(
+    image: &Image,
+    records: &[Record],
+    requester: &Requester,
+) -> Result<BTreeMap<String, Refusal>, Refusal> {
     let mut after = image.clone();
-    for record in records_of(&trial)? {
-        after.apply(&record).expect("the record was decided from this image");
+    for record in records {
+        after.apply(record).expect("the record was decided from this image");
     }
+    let is_judged = |name: &str| !(requester.is_exempt)(name) && name != requester.registry_topic;
     let changed = after.topics().changed_since(image.topics());
-    let changed: Vec<_> = changed.into_iter().filter(|topic| !(requester.is_exempt)(&topic.name)).collect();
+    let changed: Vec<_> = changed.into_iter().filter(|topic| is_judged(&topic.name)).collect();
     // Without reading the rules, so that nothing keeps an operator from removing one.
     if changed.is_empty() {
-        return Ok(RuleRefusals::default());
+        return Ok(BTreeMap::new());
     }
     let rules =
         TopicRule::all(&image.default_broker_configs().iter().map(|(key, value)| (&**key, &**value)).collect())?;
     let refusal = |topic: &Arc<Topic>| {
-        let (now, next) = (image.topic(&topic.name).map(|now| requester.facts(now)), requester.facts(topic));
-        let holds_now =
-            |rule: &&TopicRule| now.as_ref().is_none_or(|now| rule.violation(&requester.user, now).is_none());
+        let (before, next) =
+            (requester.states_before(image, topic), requester.facts(topic, Partition::removing_replicas));
+        let held = |rule: &&TopicRule| before.iter().all(|state| rule.violation(&requester.user, state).is_none());
         let broken: Vec<_> =
-            rules.iter().filter(holds_now).filter_map(|rule| rule.violation(&requester.user, &next)).collect();
+            rules.iter().filter(held).filter_map(|rule| rule.violation(&requester.user, &next)).collect();
         (!broken.is_empty()).then(|| (next.name, Refusal::PolicyViolation(broken.join("; "))))
     };
-    take_out(intent, &changed.into_iter().filter_map(refusal).collect())
+    Ok(changed.into_iter().filter_map(refusal).collect())
 }
 
 impl Requester {
-    fn facts(&self, topic: &Topic) -> TopicFacts {
+    /// Returns `topic` without the replicas that are `left_out` of each partition.
+    fn facts(&self, topic: &Topic, left_out: fn(&Partition) -> &[BrokerId]) -> TopicFacts {
+        let replicas = topic.partitions().map(|(_, partition)| partition.replicas.len() - left_out(partition).len());
+        self.facts_of(&topic.name, replicas.collect(), topic.configs.iter().map(|(key, value)| (&**key, &**value)))
+    }
+
+    fn facts_of<'c>(
+        &self,
+        name: &str,
+        replicas: Vec<usize>,
+        own: impl Iterator<Item = (&'c str, &'c str)>,
+    ) -> TopicFacts {
         let mut configs = self.topic_defaults.clone();
-        configs.extend(topic.configs.iter().map(|(key, value)| (key.to_string(), value.to_string())));
-        let staying = |(_, partition): (_, &Partition)| partition.replicas.len() - partition.removing_replicas().len();
-        let replication_factor = topic.partitions().map(staying).min().unwrap_or(0);
-        TopicFacts { name: topic.name.to_string(), partitions: topic.partitions.len(), replication_factor, configs }
+        configs.extend(own.map(|(key, value)| (key.to_owned(), value.to_owned())));
+        let (partitions, replication_factor) = (replicas.len(), replicas.into_iter().min().unwrap_or(0));
+        TopicFacts { name: name.to_owned(), partitions, replication_factor, configs }
+    }
+
+    /// Returns the states to which `topic` may return whatever the rules say: those before and after its running
+    /// reassignments, or that at its deletion. A new topic has none.
+    fn states_before(&self, image: &Image, topic: &Topic) -> Vec<TopicFacts> {
+        if let Some(now) = image.topic(&topic.name) {
+            return vec![self.facts(now, Partition::adding_replicas), self.facts(now, Partition::removing_replicas)];
+        }
+        let undeleted = topic.origin.iter().filter(|origin| origin.is_undelete);
+        let at_deletion = |kept: &Arc<KeptTopicRecord>| {
+            // The partitions and replicas are no choice of the request.
+            let replicas = topic.partitions().map(|(_, partition)| partition.replicas.len()).collect();
+            self.facts_of(&kept.name, replicas, kept.configs.iter().map(|config| (&*config.name, &*config.value)))
+        };
+        undeleted.filter_map(|origin| image.kept_topic(origin.source_id)).map(at_deletion).collect()
     }
 }
 
-fn take_out(intent: &mut MetadataOp, refusals: &BTreeMap<String, Refusal>) -> Result<RuleRefusals, Refusal> {
+/// Takes the topics with `refusals` out of `intent`; `None` if it has no parts.
+fn take_out(intent: &mut MetadataOp, refusals: &BTreeMap<String, Refusal>) -> Option<TakenParts> {
     let (is_refused, mut positions) = (|name: &str| refusals.contains_key(name), Vec::new());
     let refusal = |name: &str| refusals[name].clone();
     let refused = match intent {
@@ -122,22 +183,24 @@ fn take_out(intent: &mut MetadataOp, refusals: &BTreeMap<String, Refusal>) -> Re
             }
             Reply::AlterConfigs(taken)
         }
-        _ => return refusals.values().next().map_or_else(|| Ok(RuleRefusals::default()), |first| Err(first.clone())),
+        _ => return None,
     };
-    Ok(RuleRefusals { refused: Some(refused), positions })
+    Some(TakenParts { refused, positions })
 }
 
 impl RuleRefusals {
     /// Adds the refusals to the `reply` to the rest of the request.
     pub fn add_to(self, reply: &mut Reply) {
-        match (reply, self.refused) {
-            (Reply::CreateTopics(all), Some(Reply::CreateTopics(refused))) => all.extend(refused),
-            (Reply::CreatePartitions(all), Some(Reply::CreatePartitions(refused))) => all.extend(refused),
-            (Reply::ReassignReplicas(all), Some(Reply::ReassignReplicas(refused))) => all.extend(refused),
-            (Reply::AlterConfigs(all), Some(Reply::AlterConfigs(refused))) => {
-                self.positions.into_iter().zip(refused).for_each(|(position, one)| all.insert(position, one));
+        for TakenParts { refused, positions } in self.0.into_iter().rev() {
+            match (&mut *reply, refused) {
+                (Reply::CreateTopics(all), Reply::CreateTopics(refused)) => all.extend(refused),
+                (Reply::CreatePartitions(all), Reply::CreatePartitions(refused)) => all.extend(refused),
+                (Reply::ReassignReplicas(all), Reply::ReassignReplicas(refused)) => all.extend(refused),
+                (Reply::AlterConfigs(all), Reply::AlterConfigs(refused)) => {
+                    positions.into_iter().zip(refused).for_each(|(position, one)| all.insert(position, one));
+                }
+                _ => unreachable!("the reply matches the request"),
             }
-            (_, refused) => assert!(refused.is_none(), "the reply matches the request"),
         }
     }
 }

@@ -243,7 +243,10 @@ fn a_late_copy_of_a_batch_does_not_stop_the_next_transaction() {
     log.end_transaction(&end(1, TransactionResult::Commit), EPOCH, NOW).unwrap();
     verify_transaction(&mut log, 1, 0);
     let outcomes = try_append(&mut log, &[transactional(1, 0)]).unwrap();
-    assert!(matches!(outcomes[..], [AppendOutcome::Duplicate { .. }]), "{outcomes:?}");
+    assert!(
+        matches!(outcomes[..], [AppendOutcome::Rejected(SequenceError::OfEndedTransaction { .. })]),
+        "{outcomes:?}"
+    );
     verify_transaction(&mut log, 1, 1);
     append(&mut log, &[transactional(1, 1)]);
 }

@@ -95,15 +95,13 @@ impl Erasure {
         }
     }
 
-    /// Removes the flush journal of `dir`, which has recent records of its logs a second time. Returns the files that
-    /// were set aside there and may have a value.
+    /// Removes the flush journal of `dir`, which has recent records a second time, also of logs that have left.
+    /// Returns the files that were set aside there and may have a value.
     fn finish_in(&self, dir: &LogDir, topic: &str) -> Result<io::Result<Vec<String>>, KafkaError> {
         if dir.failed() {
             return Ok(Err(io::Error::other("the log directory has failed")));
         }
-        if !self.partitions.is_empty() {
-            dir.clear_flush_journal().map_err(storage_error)?;
-        }
+        dir.clear_flush_journal().map_err(storage_error)?;
         let files = KeySearch::new(&self.keys).set_aside_files(dir, topic);
         Ok(files.map(|files| files.iter().map(|file| file.display().to_string()).collect()))
     }

@@ -71,8 +71,7 @@ pub async fn commit(node: &Node, intent: &CopyTopic) -> Result<(), KafkaError> {
 }
 
 async fn decide(node: &Node, intent: CopyTopic) -> Result<(), KafkaError> {
-    // An undelete only gives back what was there.
-    let requester = present_user().filter(|_| !intent.is_undelete).and_then(|user| requester(node, &user));
+    let requester = present_user().and_then(|user| requester(node, &user));
     let reply = node.cluster.control.clone().ruled(requester).ask(MetadataOp::CopyTopic(intent)).await;
     reply.map(drop).map_err(|error| KafkaError::new(error.code(), error.to_string()))
 }

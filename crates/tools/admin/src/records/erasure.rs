@@ -7,9 +7,11 @@ mod replicas;
 use std::collections::BTreeSet;
 
 use client::{Client, RequestError, Topic};
+use schema::Framed;
+use serde_json::Value;
 
-use super::key_deletion::{self, KeyDeletion, KeyDeletionError, StoredKey, WantedKey};
-use crate::schemas::Registry;
+use super::key_deletion::{self, KeyDeletion, KeyDeletionError, StoredKey, WantedKey, is_same_json};
+use crate::schemas::{Decoder, Encoder, Registry, RegistryError, Side};
 use crate::topics::configs::TopicConfigs;
 use crate::topics::registry_topic::SchemaLoss;
 pub use places::{Place, PlaceKind, other_places};
@@ -23,6 +25,8 @@ pub struct TopicSearch {
     pub found: Vec<StoredKey>,
     /// The way in which the keys can leave the topic.
     pub remedy: Remedy,
+    /// The bytes for which the nodes search their files.
+    pub forms: Vec<Vec<u8>>,
 }
 
 /// The way in which an erasure treats a topic.
@@ -57,17 +61,50 @@ impl TopicSearch {
         if configs.is_compacted() && !configs.is_mirror() {
             let deletion = KeyDeletion::plan(client, registry, name, keys).await?;
             let (topic, found) = (deletion.topic().clone(), deletion.found.clone());
-            return Ok(TopicSearch { topic, found, remedy: Remedy::Delete(deletion) });
+            let forms = forms(registry, name, keys, &found).await?;
+            return Ok(TopicSearch { topic, found, remedy: Remedy::Delete(deletion), forms });
         }
         let found = key_deletion::find(&mut reader, registry, keys).await?;
         let has_tombstones = configs.is_compacted() && found.iter().all(|stored| stored.is_deleted);
-        Ok(TopicSearch { topic, found, remedy: if has_tombstones { Remedy::Compact } else { Remedy::None } })
+        let (remedy, forms) = match has_tombstones {
+            true => (Remedy::Compact, forms(registry, name, keys, &found).await?),
+            false => (Remedy::None, Vec::new()),
+        };
+        Ok(TopicSearch { topic, found, remedy, forms })
     }
+}
 
-    /// Returns the bytes for which the nodes search their files: the stored forms, and `keys` as they are given.
-    pub fn forms(&self, keys: &[WantedKey]) -> Vec<Vec<u8>> {
-        let given = keys.iter().map(|(WantedKey::Text(bytes) | WantedKey::Bytes(bytes))| bytes);
-        let all: BTreeSet<_> = given.chain(self.found.iter().map(|stored| &stored.bytes)).collect();
-        all.into_iter().cloned().collect()
+/// Returns the bytes that `keys` may have in the files of `topic`, also in records that no consumer gets: those that
+/// were `found`, the given ones, and those under each schema of the topic's keys.
+async fn forms(
+    registry: &Registry,
+    topic: &str,
+    keys: &[WantedKey],
+    found: &[StoredKey],
+) -> Result<Vec<Vec<u8>>, RegistryError> {
+    let given = keys.iter().map(|(WantedKey::Text(bytes) | WantedKey::Bytes(bytes))| bytes);
+    let mut all: BTreeSet<_> = given.chain(found.iter().map(|stored| &stored.bytes)).cloned().collect();
+    let texts =
+        keys.iter().filter_map(|key| if let WantedKey::Text(text) = key { str::from_utf8(text).ok() } else { None });
+    let jsons: Vec<String> = texts.flat_map(|text| [text.to_owned(), Value::from(text).to_string()]).collect();
+    let (subject, mut decoder) = (Side::Key.subject(topic), Decoder::new(registry.clone()));
+    let versions = match jsons.is_empty() {
+        true => Vec::new(),
+        false => registry
+            .versions(&subject, true)
+            .await
+            .or_else(|error| if error.is_outage() { Err(error) } else { Ok(Vec::new()) })?,
+    };
+    for version in versions {
+        let encoder = Encoder::new(registry, &subject, Some(version), None).await?;
+        for (json, bytes) in jsons.iter().filter_map(|json| Some((json, encoder.encode(json).ok()?))) {
+            let Some(framed) = Framed::of(&bytes, None) else { continue };
+            // A default that the schema adds makes it another key.
+            if decoder.load_and_decode(Side::Key, &framed).await.json.is_ok_and(|decoded| is_same_json(&decoded, json))
+            {
+                all.insert(bytes);
+            }
+        }
     }
+    Ok(all.into_iter().collect())
 }

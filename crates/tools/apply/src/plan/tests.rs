@@ -81,7 +81,7 @@ fn another_spelling_is_no_change() {
 fn what_a_file_does_not_name_stays() {
     let state = cluster("retention.ms", "1000", ConfigOrigin::Topic);
     for text in ["{}", "topics: []\nusers:", "topics: [{name: t, configs: {}}, {name: gone, delete: true}]"] {
-        assert_eq!(plan(text, &state), Plan::default());
+        assert_eq!(Plan { drift: Vec::new(), ..plan(text, &state) }, Plan::default());
     }
 }
 

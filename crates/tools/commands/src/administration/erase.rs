@@ -22,6 +22,9 @@ use receipt::Receipt;
 /// The shortest and the longest pause between two rounds of requests to the nodes.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(2));
 
+/// The time for which a node may take to tell its version.
+const PROBE_TIME: Duration = Duration::from_secs(2);
+
 /// Erase a key from the files of all replicas of compacted topics, and print a receipt
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
@@ -68,7 +71,7 @@ pub async fn run(mut args: EraseArgs, connect: &ConnectionArgs, output: OutputFo
     if args.execute {
         let producer = client.producer(ProducerConfig { delivery_timeout: DELIVERY_TIME, ..ProducerConfig::default() });
         for search in searched.iter().filter(|search| !matches!(search.remedy, Remedy::None)) {
-            erased.push(delete(&client, &producer, search, &keys).await?);
+            erased.push(delete(&client, &producer, search).await?);
         }
         failure = wait(&admin, &producer, &mut erased, Duration::from_millis(args.timeout.unsigned_abs())).await.err();
     }
@@ -88,8 +91,8 @@ pub async fn run(mut args: EraseArgs, connect: &ConnectionArgs, output: OutputFo
 async fn check_nodes(admin: &Admin) -> Result<(), RequestError> {
     for node in admin.describe_cluster().await?.brokers {
         // A node that doesn't respond is an obstacle that the receipt names.
-        match admin.check_erasure_support(&node.address).await {
-            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => return Err(error),
+        match tokio::time::timeout(PROBE_TIME, admin.check_erasure_support(&node.address)).await {
+            Ok(Err(error)) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => return Err(error),
             _ => {}
         }
     }
@@ -101,12 +104,7 @@ async fn check_nodes(admin: &Admin) -> Result<(), RequestError> {
 }
 
 /// Writes the tombstones into one topic.
-async fn delete(
-    client: &Client,
-    producer: &Producer,
-    search: &TopicSearch,
-    keys: &[WantedKey],
-) -> Result<ReplicaErasure, CommandError> {
+async fn delete(client: &Client, producer: &Producer, search: &TopicSearch) -> Result<ReplicaErasure, CommandError> {
     let unfinished = |error: &dyn std::fmt::Display| {
         CommandError::failed(format!("the erasure is unfinished in topic `{}`: {error}", search.topic.name))
             .with_hint(Some("repeat the command; the tombstones that it has written stay"))
@@ -118,7 +116,7 @@ async fn delete(
         Remedy::Compact | Remedy::None => Vec::new(),
     };
     let written: Vec<_> = written.into_iter().collect::<Result<_, _>>().map_err(|error| unfinished(&error))?;
-    ReplicaErasure::begin(client, search, keys, written.len()).await.map_err(|error| unfinished(&error))
+    ReplicaErasure::begin(client, search, written.len()).await.map_err(|error| unfinished(&error))
 }
 
 /// Asks the nodes until all replicas are erased, or `timeout` has passed.

@@ -71,7 +71,8 @@ fn compare(resource: &str, info: impl Iterator<Item = ConfigKeyInfo>) {
 fn all_keys_have_kafkas_names_types_defaults_and_scopes() {
     let is_kafkas = |info: &ConfigKeyInfo| info.scope != ConfigUpdateMode::RunTime && !info.name.starts_with(OWN);
     compare("broker", all().map(|key| key.info()).filter(is_kafkas));
-    let of_topics = topic::KEYS.iter().filter(|key| !key.info.name.starts_with(OWN));
+    let of_topics =
+        topic::KEYS.iter().filter(|key| ![OWN, "confluent."].iter().any(|of| key.info.name.starts_with(of)));
     compare("topic", of_topics.map(|key| ConfigKeyInfo { scope: ConfigUpdateMode::RunTime, ..key.info }));
     compare("group", group::KEYS.iter().map(|key| key.info).filter(|info| !info.name.starts_with(OWN)));
     compare("metrics", client_metrics::KEYS.iter().map(|key| key.info));

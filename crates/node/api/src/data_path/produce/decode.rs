@@ -25,6 +25,7 @@ use super::schema_checks::SchemaCheck;
 use super::transactional;
 use crate::call::Responder;
 use crate::clients::activity::tracker::{ConnectionTracker, WrittenBatches};
+use crate::clients::deferred_batches::BatchOrder;
 use crate::node::Node;
 
 /// The first version of Produce that names topics by id.
@@ -116,7 +117,9 @@ fn gather<'f>(
     let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
     let schema_check = match partition.schema_validation() {
         Some(validation) => {
-            SchemaCheck::begin(context.node, (topic, validation), batch.bytes(), &mut appends.schema_work)?
+            let order = BatchOrder::of(partition.topic_id(), partition.index(), &header);
+            let turn = (&mut appends.schema_work, !appends.schema_checks.is_empty());
+            SchemaCheck::begin(context.node, (topic, validation), (batch.bytes(), order), turn)?
         }
         None => None,
     };

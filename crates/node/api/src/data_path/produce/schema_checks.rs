@@ -11,6 +11,7 @@ use record::{Batch, Compression, InvalidRecordReport, Record};
 use wire::{ErrorCode, KafkaError};
 
 use super::batch_error::BatchError;
+use crate::clients::deferred_batches::BatchOrder;
 use crate::node::Node;
 use crate::registered_ids;
 
@@ -39,18 +40,19 @@ pub struct SchemaCheck {
     unknown: Vec<IdUse>,
     /// A copy of the batch if the pool must read it.
     unread: Option<Vec<u8>>,
+    order: Option<BatchOrder>,
 }
 
 impl SchemaCheck {
     /// Checks `batch` as far as the event loop can. Returns the rest of the check; `None` if the batch has passed.
-    /// `spent` has the bytes that the turn has decompressed so far.
+    /// `spent` has the bytes that the turn has decompressed so far, and `follows_check` tells whether it has a check left.
     pub fn begin(
         node: &Node,
         (topic, validation): (&Arc<str>, [SchemaValidation; 2]),
-        batch: &[u8],
-        spent: &mut usize,
+        (batch, order): (&[u8], Option<BatchOrder>),
+        (spent, follows_check): (&mut usize, bool),
     ) -> Result<Option<SchemaCheck>, BatchError> {
-        let mut check = SchemaCheck { topic: Arc::clone(topic), validation, unknown: Vec::new(), unread: None };
+        let mut check = SchemaCheck { topic: Arc::clone(topic), validation, unknown: Vec::new(), unread: None, order };
         let mut left = LOOP_BYTES_MAX - *spent;
         let used = ids_in(batch, validation, LOOP_BYTES_MAX, &mut left);
         *spent = LOOP_BYTES_MAX - left;
@@ -58,11 +60,18 @@ impl SchemaCheck {
             Some(used) => check.unknown = used.into_iter().filter(|one| !check.is_confirmed(node, one)).collect(),
             None => check.unread = Some(batch.to_vec()),
         }
-        Ok((check.unread.is_some() || !check.unknown.is_empty()).then_some(check))
+        let may_wait = order.is_some_and(|order| follows_check || node.clients.deferred_batches.has_any(order));
+        Ok((may_wait || check.unread.is_some() || !check.unknown.is_empty()).then_some(check))
     }
 
     /// Finishes the check.
     pub async fn finish(mut self, node: &Arc<Node>) -> Result<(), BatchError> {
+        // Producers retry after this error, and don't look for another leader.
+        let (retry, deferred) =
+            (|text| KafkaError::new(ErrorCode::NOT_ENOUGH_REPLICAS, text), &node.clients.deferred_batches);
+        if self.order.is_some_and(|order| !deferred.take_turn(order)) {
+            return Err(retry("an earlier batch waits for the schema registry".to_owned()).into());
+        }
         if let Some(batch) = self.unread.take() {
             let (validation, record_bytes_max) = (self.validation, node.config.max_request_bytes as usize);
             let read =
@@ -78,9 +87,10 @@ impl SchemaCheck {
                 Err(error) => {
                     known.renew(used.id, node.clock.monotonic());
                     if !self.is_confirmed(node, used) {
-                        // Producers retry after this error, and don't look for another leader.
-                        let text = format!("the schema registry can't confirm the id {}: {error}", used.id);
-                        return Err(KafkaError::new(ErrorCode::NOT_ENOUGH_REPLICAS, text).into());
+                        self.order.into_iter().for_each(|order| deferred.defer(order));
+                        return Err(
+                            retry(format!("the schema registry can't confirm the id {}: {error}", used.id)).into()
+                        );
                     }
                 }
             }
@@ -97,6 +107,9 @@ impl SchemaCheck {
             let ending = subject.strip_prefix(&*self.topic).and_then(|rest| rest.strip_prefix('-'));
             match self.validation[used.side].strategy {
                 SubjectStrategy::Topic => ending == Some(SIDES[used.side].0),
+                _ if SIDES.iter().any(|(side, _)| subject.rsplit_once('-').is_some_and(|(_, end)| end == *side)) => {
+                    false
+                }
                 SubjectStrategy::TopicAndRecord => ending.is_some(),
                 SubjectStrategy::Record => true,
             }
@@ -106,8 +119,8 @@ impl SchemaCheck {
     fn lacking_subject(&self, side: usize) -> String {
         match self.validation[side].strategy {
             SubjectStrategy::Topic => format!("the subject `{}-{}` doesn't have", self.topic, SIDES[side].0),
-            SubjectStrategy::TopicAndRecord => format!("no subject has that begins with `{}-`", self.topic),
-            SubjectStrategy::Record => "no subject has".to_owned(),
+            SubjectStrategy::TopicAndRecord => format!("no subject `{}-RECORD` has", self.topic),
+            SubjectStrategy::Record => "no subject of a record type has".to_owned(),
         }
     }
 }

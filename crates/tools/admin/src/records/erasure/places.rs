@@ -6,6 +6,7 @@ use std::fmt::Display;
 use client::{Admin, ClientFilter, RequestError, Timestamp};
 
 use super::{Remedy, ReplicaErasure, TopicSearch};
+use crate::formatting::time;
 use crate::topics::configs::TopicConfigs;
 
 /// The beginning of the client id with which a link of another cluster reads this one.
@@ -102,15 +103,19 @@ impl Listing<'_> {
                 let kind = match search {
                     Some(TopicSearch { remedy: Remedy::None, found, .. }) if !found.is_empty() => PlaceKind::Records,
                     Some(search) if has_tombstones || !search.found.is_empty() => PlaceKind::Tombstones,
-                    Some(_) => continue,
-                    None if is_fork => PlaceKind::Fork,
-                    None => PlaceKind::Topic,
+                    _ if erasure.is_some() => continue,
+                    // Also one that was searched, because its files may have records that no consumer gets.
+                    _ if is_fork => PlaceKind::Fork,
+                    _ => PlaceKind::Topic,
                 };
                 self.places.extend(match &configs {
-                    Ok(configs) => topic_places(kind, &name, TopicConfigs(configs), self.now),
+                    Ok(configs) => topic_places(kind, &name, TopicConfigs(configs), search, self.now),
                     Err(refusal) => vec![Place::new(kind, format!("topic `{name}`"), refusal)],
                 });
             }
+        }
+        for fork in erased.iter().flat_map(|erasure| &erasure.forks).filter(|fork| !names.contains(&fork.as_str())) {
+            self.places.push(Place::new(PlaceKind::Fork, format!("fork `{fork}`"), "ask a user who may describe it"));
         }
         Ok(())
     }
@@ -174,20 +179,38 @@ impl Listing<'_> {
 }
 
 /// Returns the place for a topic of the cluster, and that for its objects in the store.
-fn topic_places(kind: PlaceKind, topic: &str, configs: TopicConfigs<'_>, now: Timestamp) -> Vec<Place> {
+fn topic_places(
+    kind: PlaceKind,
+    topic: &str,
+    configs: TopicConfigs<'_>,
+    search: Option<&TopicSearch>,
+    now: Timestamp,
+) -> Vec<Place> {
     let ms = |key| configs.value(key).parse::<i64>().ok();
-    let after =
-        |times: [Option<i64>; 2]| times.into_iter().try_fold(now.0, |at, ms| at.checked_add(ms?)).map(Timestamp);
+    let after = |times: &[Option<i64>]| times.iter().try_fold(now.0, |at, ms| at.checked_add((*ms)?)).map(Timestamp);
     if kind == PlaceKind::Tombstones {
-        let remedy = "the first compaction after `delete.retention.ms` removes them";
+        let remedy = format!(
+            "the first compaction after {} removes them; `ottla topic alter {topic} --set max.compaction.lag.ms=1d` has \
+             one follow each new record in their partitions within a day",
+            after(&[ms("delete.retention.ms")]).map_or("their retention".to_owned(), time)
+        );
         return vec![Place::new(kind, format!("the tombstones in topic `{topic}`, which have only the key"), remedy)];
     }
     // Retention deletes whole segments, and the active one takes records for up to `segment.ms`.
-    let ends = after([configs.retention().ms.and_then(|ms| ms.try_into().ok()), ms("segment.ms")]);
-    let remedy = match (configs.is_mirror(), configs.is_compacted()) {
-        (true, _) => "erase the key at the link's source first".to_owned(),
-        (_, true) => format!("ottla erase --topic {topic}"),
-        _ => format!("ottla topic delete-records {topic}"),
+    let ends = after(&[configs.retention().ms.and_then(|ms| ms.try_into().ok()), ms("segment.ms")]);
+    let remedy = match search.map(|search| BTreeSet::from_iter(search.found.iter().map(|stored| stored.partition))) {
+        None => format!("repeat the command with --topic {topic}"),
+        Some(_) if configs.is_mirror() => "erase the key at the link's source first".to_owned(),
+        Some(partitions) if partitions.is_empty() => {
+            "consumers get no such record, but a deleted one stays in the files until all of its segment is deleted"
+                .to_owned()
+        }
+        // Only that removes the file of each segment.
+        Some(partitions) => {
+            let command =
+                |partition| format!("ottla topic delete-records {topic} --partition {partition} --before end");
+            Vec::from_iter(partitions.into_iter().map(command)).join("; ")
+        }
     };
     let what = if kind == PlaceKind::Fork { "fork" } else { "topic" };
     let on_disks = Place { ends, ..Place::new(kind, format!("{what} `{topic}`"), remedy) };

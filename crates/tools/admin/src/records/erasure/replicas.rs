@@ -8,7 +8,7 @@ use client::{
 };
 
 use super::{Remedy, TopicSearch};
-use crate::records::key_deletion::{self, KeyDeletionError, WantedKey};
+use crate::records::key_deletion::{self, KeyDeletionError};
 
 /// The reason why a replica may still have a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,14 +43,13 @@ pub struct ReplicaErasure {
 }
 
 impl ReplicaErasure {
-    /// Begins the erasure of `keys` from a topic that has got its `tombstones`.
+    /// Begins the erasure from a topic that has got its `tombstones`.
     ///
     /// # Errors
     /// The leader of a partition refused or did not respond.
     pub async fn begin(
         client: &Client,
         search: &TopicSearch,
-        keys: &[WantedKey],
         tombstones: usize,
     ) -> Result<ReplicaErasure, KeyDeletionError> {
         let mut reader = client.batch_reader(&search.topic.name, key_deletion::READER).await?;
@@ -61,7 +60,7 @@ impl ReplicaErasure {
         }
         Ok(ReplicaErasure {
             topic: search.topic.clone(),
-            keys: search.forms(keys),
+            keys: search.forms.clone(),
             tombstones,
             erased: BTreeSet::new(),
             set_aside: BTreeMap::new(),
