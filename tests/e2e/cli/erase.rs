@@ -182,16 +182,20 @@ fn a_key_with_a_schema_goes_although_no_consumer_gets_it() {
 #[test]
 fn the_journal_of_a_node_that_has_lost_the_replica_goes_too() {
     let nodes = Nodes::start_with(3, &["--durable"]);
-    on(nodes.node(1), &format!("{CREATE_TABLE} --partitions 3 --config file.delete.delay.ms=0"));
+    on(nodes.node(1), &format!("{CREATE_TABLE} --partitions 12 --config file.delete.delay.ms=0"));
     nodes.until_in_sync("customers");
     let others = Vec::from_iter((0..30).map(|key| format!("{key}:other"))).join(" ");
-    write(nodes.node(1), "customers -K", &others);
-    write(nodes.node(1), "customers -K", &format!("alice:SECRET {others}"));
-    let moves = (0..3).map(|index| {
+    let left = |id: i32| files_with_secret(&nodes.node(id).data_dir());
+    // Only a flush of several logs uses the journal.
+    let is_journaled = || {
+        write(nodes.node(1), "customers -K", &format!("alice:SECRET {others}"));
+        left(2).concat().contains(".ottla-flushes-")
+    };
+    assert_eventually!(is_journaled(), "{:?}", left(2));
+    let moves = (0..12).map(|index| {
         (TopicPartition { topic: "customers".into(), partition: PartitionIndex(index) }, vec![BrokerId(1)])
     });
     block_on(async { connect(&nodes.addresses()).await.admin().reassign(&Vec::from_iter(moves)).await.unwrap() });
-    let left = |id: i32| files_with_secret(&nodes.node(id).data_dir());
     assert_eventually!([2, 3].map(left).concat().iter().all(|file| file.contains(".ottla-flushes-")), "{:?}", left(2));
     erase(nodes.node(1), ERASE, 0);
     assert_eq!([1, 2, 3].map(left).concat(), [""; 0]);

@@ -45,7 +45,8 @@ pub struct SchemaCheck {
 
 impl SchemaCheck {
     /// Checks `batch` as far as the event loop can. Returns the rest of the check; `None` if the batch has passed.
-    /// `spent` has the bytes that the turn has decompressed so far, and `follows_check` tells whether it has a check left.
+    /// `spent` has the bytes that the turn has decompressed so far, and `follows_check` tells whether it has a check
+    /// left.
     pub fn begin(
         node: &Node,
         (topic, validation): (&Arc<str>, [SchemaValidation; 2]),
