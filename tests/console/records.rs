@@ -524,7 +524,7 @@ fn the_table_is_paged_in_a_browser() {
     let records = (0..101).map(|key| json!({"partition": 0, "key": format!("k{key:03}"), "value": MARKUP}));
     produce(&site, &topic, &Vec::from_iter(records));
     let mut browser = Browser::at(&site);
-    browser.open(&format!("/topics/{topic}/records"));
+    browser.open(&format!("/ui/topics/{topic}/records"));
     browser.click("Table");
     browser.sees("k099");
     browser.click("Next keys");

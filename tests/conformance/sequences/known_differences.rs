@@ -26,6 +26,10 @@ pub fn reason(step: Option<&Step>, kafka: &str, ottla: &str) -> Option<&'static 
         {
             Some("Kafka refuses the next batch after a stray one")
         }
+        // `ProducerStateEntry.findDuplicateBatch` doesn't ask whether the transaction of the batch has ended.
+        ProducerStep::Produce { numbering: Numbering::Repeat, .. } if ottla.contains("UnknownProducerId") => {
+            Some("Kafka takes a batch for a retry of one in an ended transaction")
+        }
         _ => None,
     }
 }

@@ -78,7 +78,7 @@ start_standby() {
 delete_mirrored() { # TOPIC
   local source
   source=$(cut -d = -f 2 old.properties)
-  ottla --bootstrap "$source" topic create "$1"
+  ottla --bootstrap "$source" topic create "$1" --if-not-exists
   ottla link alter old --topics "$1"
   ottla link wait old
   ottla --bootstrap "$source" topic delete "$1"

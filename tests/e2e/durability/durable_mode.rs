@@ -106,7 +106,8 @@ fn one_sync_serves_all_partitions_of_a_request() {
     let is_sync_of_journal = |call: &Call| call.name == "fdatasync" && call.arguments.contains(".ottla-flushes-");
     let counts =
         [is_sync_of_journal, is_sync_of_log].map(|is_it| trace.calls.iter().filter(|call| is_it(call)).count());
-    assert_eq!(counts, [10, 0], "{trace}");
+    // A thread that has just synced looks for more work, and so may take the first partitions of the next request.
+    assert!(matches!(counts, [10..20, 0]), "{counts:?}\n{trace}");
     let mut at = 0;
     for _ in 0..10 {
         let written = position_of(&trace, at, |call| call.is_write_to(".log"));
