@@ -137,7 +137,7 @@ fn ids_in(
     let Ok(batch) = Batch::parse(batch) else { return Ok(None) };
     let is_compressed = batch.header().attributes.compression() != Ok(Compression::None);
     let Ok(mut pieces) = batch.record_pieces(record_bytes_max) else { return Ok(None) };
-    let (mut used, mut last, mut index) = (Vec::<IdUse>::new(), [None; 2], 0);
+    let (mut used, mut last_prefixes, mut index) = (Vec::<IdUse>::new(), [None; 2], 0);
     while *left > 0 || !is_compressed {
         let Ok(piece) = pieces.next_piece() else { break };
         let Some(piece) = piece else { return Ok(Some(used)) };
@@ -146,8 +146,15 @@ fn ids_in(
             let Ok(record) = record else { return Ok(None) };
             for (side, data) in [record.key, record.value].into_iter().enumerate() {
                 let Some(data) = data.filter(|_| validation[side].is_on) else { continue };
+                // Nearly all records of a batch begin with the same magic byte 0 and id.
+                let prefix =
+                    data.first_chunk::<5>().copied().filter(|[magic, ..]| *magic == 0 && record.headers.len() == 0);
+                if prefix.is_some() && prefix == last_prefixes[side] {
+                    continue;
+                }
+                last_prefixes[side] = prefix;
                 let id = id_of(&record, side, data).ok_or_else(|| refusal(side, index, "has no schema id"))?;
-                if last[side].replace(id) != Some(id) && !used.iter().any(|one| (one.id, one.side) == (id, side)) {
+                if !used.iter().any(|one| (one.id, one.side) == (id, side)) {
                     used.push(IdUse { id, side, index });
                 }
                 if used.len() > IDS_MAX {
@@ -160,7 +167,6 @@ fn ids_in(
     Ok(None)
 }
 
-#[inline]
 fn id_of(record: &Record<'_>, side: usize, data: &[u8]) -> Option<SchemaId> {
     let header = record.headers.filter(|header| header.key == SIDES[side].1.as_bytes()).last();
     Framed::of(data, header.and_then(|header| header.value)).map(|framed| framed.id)
