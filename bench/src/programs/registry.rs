@@ -1,8 +1,9 @@
-//! The program `registry`: measures the requests to the schema registry, its start, and the decoding of records.
+//! The program `registry`: measures the requests to the schema registry, its start, and the work on records.
 
 mod decoding;
 mod requests;
 mod start;
+mod validation;
 
 use std::time::Duration;
 
@@ -20,6 +21,8 @@ pub enum Measurement {
     Start,
     /// The speed of `ottla consume` with and without decoding.
     Decoding,
+    /// The CPU time of a broker that checks schema ids, beside that for a compacted topic.
+    Validation,
 }
 
 /// The parts and the sizes of the program `registry`.
@@ -53,6 +56,9 @@ pub fn run(setup: &Setup, options: &Options, recorder: &mut Recorder) -> Result<
     }
     if is_wanted(Measurement::Decoding) {
         decoding::measure(setup, options.records, options.rounds, recorder)?;
+    }
+    if is_wanted(Measurement::Validation) {
+        validation::measure(setup, options.rounds, recorder)?;
     }
     Ok(())
 }
