@@ -45,8 +45,8 @@ fn the_producer_learns_which_record_is_refused_and_why() {
             let said = produce(&broker, place, &json!([first, good, bad]));
             assert!(said.contains("INVALID_RECORD") && said.contains(&format!("in the batch {reason}")), "{said}");
         }
+        assert_eq!(produce(&broker, place, &json!([first, good])), "");
     }
-    assert_eq!(produce(&broker, "orders", &json!([good, {"key": "gone", "value": null}])), "");
     on(&broker, "topic alter orders --set confluent.key.schema.validation=true");
     assert!(produce(&broker, "orders", &good).contains("the key of record 0 in the batch has no schema id"));
     assert!(on(&broker, "consume orders").iter().all(|record| record["value"] != "plain"));

@@ -5,8 +5,41 @@ pub const KEY_HEADER: &str = "__key_schema_id";
 /// The header that names the schema of a value.
 pub const VALUE_HEADER: &str = "__value_schema_id";
 
+/// The key or the value of a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Side {
+    /// The key of a record.
+    Key,
+    /// The value of a record.
+    Value,
+}
+
+impl Side {
+    /// Returns `key` or `value`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Side::Key => "key",
+            Side::Value => "value",
+        }
+    }
+
+    /// Returns the name of the header that may name the schema of this side.
+    #[inline]
+    pub fn header(self) -> &'static str {
+        match self {
+            Side::Key => KEY_HEADER,
+            Side::Value => VALUE_HEADER,
+        }
+    }
+
+    /// Returns the subject that serializers choose by default for this side of the records of `topic`.
+    pub fn subject(self, topic: &str) -> String {
+        format!("{topic}-{}", self.name())
+    }
+}
+
 /// The name of a schema in a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SchemaId {
     /// The number that the registry has given to the schema.
     Number(i32),
@@ -52,7 +85,7 @@ pub struct Framed<'a> {
 impl<'a> Framed<'a> {
     /// Returns the parts of `data`, or `None` if it names no schema. `header` is the value of the record's last
     /// [`KEY_HEADER`] or [`VALUE_HEADER`], and goes first.
-    #[inline]
+    #[inline(always)]
     pub fn of(data: &'a [u8], header: Option<&'a [u8]>) -> Option<Framed<'a>> {
         match header.and_then(split_id) {
             Some((id, indexes)) => Some(Framed { id, indexes: Some(indexes), payload: data }),
@@ -65,7 +98,7 @@ impl<'a> Framed<'a> {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn split_id(bytes: &[u8]) -> Option<(SchemaId, &[u8])> {
     match bytes.split_first()? {
         (0, rest) => rest.split_first_chunk().map(|(id, rest)| (SchemaId::Number(i32::from_be_bytes(*id)), rest)),

@@ -69,6 +69,7 @@ pub use validation::invalid_batch::{InvalidBatch, InvalidBatchKind};
 pub use validation::produce_rules::{ProduceRules, TimestampType};
 pub use validation::produced_batch::{ProducedBatch, validate};
 pub use validation::record_errors::{InvalidRecordReport, MAX_FAULTS, RecordErrorBudget, record_faults};
+pub use validation::schema_ids::SchemaIdUse;
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

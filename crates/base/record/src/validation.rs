@@ -2,7 +2,8 @@
 //!
 //! `produced_batch` checks everything that needs no decompression, by the `produce_rules` of the topic. `decompress`
 //! checks compressed records, and `recompress` changes their codec. `record_scan` reads the records, with a `fast_path`
-//! for common ones. A rejected batch gets an `invalid_batch` error, and `record_errors` lists its invalid records.
+//! for common ones, and collects their `schema_ids`. A rejected batch gets an `invalid_batch` error, and
+//! `record_errors` lists its invalid records.
 
 pub(crate) mod decompress;
 pub(crate) mod fast_path;
@@ -13,3 +14,4 @@ pub(crate) mod recompress;
 pub(crate) mod record_checks;
 pub(crate) mod record_errors;
 pub(crate) mod record_scan;
+pub(crate) mod schema_ids;

@@ -12,7 +12,11 @@ use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendErr
 pub fn sends_message(invalid: &InvalidBatch) -> bool {
     let only_in_ottla = matches!(
         invalid,
-        InvalidBatch::UnknownCodec { .. } | InvalidBatch::DeleteHorizon | InvalidBatch::OffsetDelta { .. }
+        InvalidBatch::UnknownCodec { .. }
+            | InvalidBatch::DeleteHorizon
+            | InvalidBatch::OffsetDelta { .. }
+            | InvalidBatch::NoSchemaId { .. }
+            | InvalidBatch::TooManySchemaIds { .. }
     );
     let also_in_kafka = matches!(
         invalid,

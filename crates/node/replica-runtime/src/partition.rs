@@ -301,6 +301,8 @@ impl Partition {
             timestamp_type: topic.timestamp_type,
             encoding: topic.encoding(),
             keys_required: topic.cleanup.compacts,
+            // Only the records of clients need them.
+            schema_ids_required: [false; 2],
             headers_are_valid: true,
         }
     }

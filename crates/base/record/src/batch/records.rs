@@ -161,6 +161,13 @@ impl<'a> Headers<'a> {
         }
         Ok(Headers { count, bytes })
     }
+
+    /// Returns an iterator over the last part of a valid record: the number of its headers, and these.
+    #[inline(always)]
+    pub(crate) fn of_valid(bytes: &'a [u8]) -> Headers<'a> {
+        let mut cursor = ByteCursor::new(bytes);
+        Headers { count: cursor.varint().map_or(0, i32::unsigned_abs), bytes: cursor.remaining() }
+    }
 }
 
 impl<'a> Iterator for Headers<'a> {

@@ -4,7 +4,7 @@ use super::invalid_batch::InvalidBatch;
 use super::produce_rules::{ProduceRules, TimestampType};
 use super::produced_batch::ProducedBatch;
 use super::recompress::recompress;
-use super::record_scan::walk_compressed;
+use super::record_scan::{Findings, walk_compressed};
 use crate::batch::header::BatchHeader;
 use crate::codec::Compression;
 
@@ -13,14 +13,17 @@ impl ProduceRules {
     /// has accepted.
     ///
     /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the
-    /// topic has another codec, if each record needs a key or has a limit on its size, or if `max_timestamp` may be
-    /// wrong or does not suffice to check the topic's bounds.
+    /// topic has another codec, if each record needs a key or a schema id or has a limit on its size, or if
+    /// `max_timestamp` may be wrong or does not suffice to check the topic's bounds.
     pub fn must_decompress(&self, header: &BatchHeader) -> bool {
         match header.attributes.compression() {
             Ok(compression) if self.recompresses(compression) => true,
             Ok(Compression::None) | Err(_) => false,
             Ok(_) => {
-                self.keys_required || self.max_decompressed_record_bytes.is_some() || !self.has_sufficient_times(header)
+                self.keys_required
+                    || self.requires_schema_ids()
+                    || self.max_decompressed_record_bytes.is_some()
+                    || !self.has_sufficient_times(header)
             }
         }
     }
@@ -54,9 +57,10 @@ pub fn decompress_and_check(
         *batch = recompress(batch, rules, left)?;
         return Ok(());
     }
-    let largest = walk_compressed(&header, compression, batch.body(), rules, left)?;
+    let Findings { largest, schema_ids } = walk_compressed(&header, compression, batch.body(), rules, left)?;
     let (attributes, max_timestamp) = rules.stored_fields(header.attributes, largest);
     batch.set_header(BatchHeader { attributes, max_timestamp, ..header });
+    batch.schema_ids = schema_ids;
     Ok(())
 }
 

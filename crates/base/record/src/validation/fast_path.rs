@@ -9,6 +9,7 @@
 //! are known beforehand. An invalid record is left to the caller, who finds the error.
 
 use super::record_checks::RecordValidator;
+use super::schema_ids::SchemaIdCollector;
 use crate::batch::records::Headers;
 use crate::batch::varint::{ByteCursor, unzigzag};
 
@@ -20,17 +21,40 @@ pub(crate) struct UncheckedRecords<'a> {
     pub(crate) bytes: &'a [u8],
 }
 
+/// A further check of each record that has passed the others. The loops are compiled for each kind, so `()` is free.
+pub(crate) trait FurtherCheck {
+    /// Returns whether the record `index` at the start of `bytes` is valid. May be called twice for a record.
+    fn passes(&mut self, index: i32, layout: &RecordLayout, bytes: &[u8]) -> bool;
+}
+
+impl FurtherCheck for () {
+    #[inline(always)]
+    fn passes(&mut self, _: i32, _: &RecordLayout, _: &[u8]) -> bool {
+        true
+    }
+}
+
+impl FurtherCheck for SchemaIdCollector {
+    #[inline(always)]
+    fn passes(&mut self, index: i32, layout: &RecordLayout, bytes: &[u8]) -> bool {
+        let key = layout.has_key.then(|| &bytes[layout.key_at..layout.value_len_at]);
+        let value = &bytes[layout.value_at..layout.headers_at];
+        self.add(index, [key, Some(value)], Headers::of_valid(&bytes[layout.headers_at..layout.len])).is_ok()
+    }
+}
+
 /// Checks records up to the end of the batch, which has `count` records, or up to the first one that is invalid or has
 /// a varint of more than two bytes. Returns the records that are not checked yet.
 pub(crate) fn check_fast<'a>(
     checks: &mut RecordValidator,
     mut rest: UncheckedRecords<'a>,
     count: i32,
+    further: &mut impl FurtherCheck,
 ) -> UncheckedRecords<'a> {
     loop {
         let start = rest.index;
-        rest = check_common(checks, rest, count);
-        rest = check_same_size(checks, rest, count);
+        rest = check_common(checks, rest, count, further);
+        rest = check_same_size(checks, rest, count, further);
         if rest.index == start {
             return rest;
         }
@@ -42,13 +66,18 @@ pub(crate) fn check_fast<'a>(
 ///
 /// Not inlined, nor is [`check_same_size`]: each of the two loops needs all registers.
 #[inline(never)]
-fn check_common<'a>(checks: &mut RecordValidator, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
+fn check_common<'a>(
+    checks: &mut RecordValidator,
+    rest: UncheckedRecords<'a>,
+    count: i32,
+    further: &mut impl FurtherCheck,
+) -> UncheckedRecords<'a> {
     // A local copy, which the compiler can keep in registers.
     let mut sums = *checks;
     let UncheckedRecords { mut index, mut bytes } = rest;
     while index < count {
         let Some(layout) = RecordLayout::read(bytes, index) else { break };
-        if !sums.try_add(layout.timestamp_delta, layout.has_key) {
+        if !sums.try_add(layout.timestamp_delta, layout.has_key) || !further.passes(index, &layout, bytes) {
             break;
         }
         let (record, next) = bytes.split_at(layout.len);
@@ -65,25 +94,30 @@ fn check_common<'a>(checks: &mut RecordValidator, rest: UncheckedRecords<'a>, co
 /// Checks the next record, if its varints have at most two bytes, and those after it that have the same size. Returns
 /// the records that are not checked yet.
 #[inline(never)]
-fn check_same_size<'a>(checks: &mut RecordValidator, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
+fn check_same_size<'a>(
+    checks: &mut RecordValidator,
+    rest: UncheckedRecords<'a>,
+    count: i32,
+    further: &mut impl FurtherCheck,
+) -> UncheckedRecords<'a> {
     let UncheckedRecords { index, bytes } = rest;
     if index >= count {
         return rest;
     }
     let Some(layout) = RecordLayout::read(bytes, index) else { return rest };
-    if !checks.try_add(layout.timestamp_delta, layout.has_key) {
+    if !checks.try_add(layout.timestamp_delta, layout.has_key) || !further.passes(index, &layout, bytes) {
         return rest;
     }
     let (record, next) = bytes.split_at(layout.len);
     let rest = UncheckedRecords { index: index + 1, bytes: next };
     match SameSizePattern::of(&layout, record, rest.index) {
-        Some(pattern) => pattern.check(checks, rest, count, layout.has_key),
+        Some(pattern) => pattern.check(checks, rest, count, &layout, further),
         None => rest,
     }
 }
 
 /// The positions of the parts of a record whose varints have at most two bytes, in bytes from the start of the record.
-struct RecordLayout {
+pub(crate) struct RecordLayout {
     timestamp_delta: i64,
     has_key: bool,
     timestamp_at: usize,
@@ -203,7 +237,8 @@ impl SameSizePattern {
         checks: &mut RecordValidator,
         rest: UncheckedRecords<'a>,
         count: i32,
-        has_key: bool,
+        layout: &RecordLayout,
+        further: &mut impl FurtherCheck,
     ) -> UncheckedRecords<'a> {
         let UncheckedRecords { mut index, mut bytes } = rest;
         let end = count.min(self.end);
@@ -218,10 +253,13 @@ impl SameSizePattern {
             // If the heads are equal, the timestamp is that of the last record, which was checked.
             if head != self.head {
                 let has_same_size = (head ^ self.head) & !self.timestamp_mask == 0;
-                if !has_same_size || !checks.try_add(self.timestamp_delta(head), has_key) {
+                if !has_same_size || !checks.try_add(self.timestamp_delta(head), layout.has_key) {
                     break;
                 }
                 self.head = head;
+            }
+            if !further.passes(index, layout, record) {
+                break;
             }
             (index, bytes) = (index + 1, next);
         }

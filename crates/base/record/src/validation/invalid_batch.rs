@@ -1,8 +1,10 @@
 //! The reasons for which a broker rejects a produced batch.
 
+use super::schema_ids::IDS_MAX;
 use crate::batch::header::{HEADER_LEN, LOG_OVERHEAD, MIN_BATCH_LENGTH};
 use crate::batch::malformed_record::MalformedRecord;
 use crate::codec::CodecError;
+use crate::framing::Side;
 use crate::ids::{Offset, ProducerId, Timestamp};
 
 /// The reason for which a broker rejects a produced batch.
@@ -124,6 +126,22 @@ pub enum InvalidBatch {
     #[error("record {index} has no key, but the topic is compacted")]
     NoKey {
         /// The index in the batch of the first record without a key, from 0.
+        index: i32,
+    },
+    /// A key or a value names no schema although the topic requires that.
+    #[error("the {} of record {index} in the batch has no schema id", side.name())]
+    NoSchemaId {
+        /// The part of the record that lacks the id.
+        side: Side,
+        /// The index of the record in the batch, from 0.
+        index: i32,
+    },
+    /// The records name more schemas than a broker looks up for one batch.
+    #[error("the {} of record {index} in the batch has another schema id after {IDS_MAX} different ones", side.name())]
+    TooManySchemaIds {
+        /// The part of the record that has the id.
+        side: Side,
+        /// The index of the record in the batch, from 0.
         index: i32,
     },
     /// A record of a compressed batch is larger than `max.decompressed.message.bytes` allows.

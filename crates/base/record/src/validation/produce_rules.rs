@@ -31,6 +31,8 @@ pub struct ProduceRules {
     pub encoding: Option<CompressionSetting>,
     /// Set if the topic is compacted. A record without a key is then rejected.
     pub keys_required: bool,
+    /// Whether keys, and whether values, must name a schema unless they are null (`confluent.*.schema.validation`).
+    pub schema_ids_required: [bool; 2],
     /// Set if the producer is known to write correct headers. The largest timestamp of compressed records is then taken
     /// from `max_timestamp`, without decompressing them.
     pub headers_are_valid: bool,
@@ -60,6 +62,7 @@ impl ProduceRules {
             timestamp_type: TimestampType::CreateTime,
             encoding: None,
             keys_required: false,
+            schema_ids_required: [false; 2],
             headers_are_valid: true,
         }
     }
@@ -67,6 +70,10 @@ impl ProduceRules {
     /// Returns whether a batch with codec `compression` must be compressed again with the topic's codec.
     pub fn recompresses(&self, compression: Compression) -> bool {
         self.encoding.is_some_and(|encoding| encoding.compression != compression)
+    }
+
+    pub(crate) fn requires_schema_ids(&self) -> bool {
+        self.schema_ids_required != [false; 2]
     }
 
     pub(crate) fn allows(&self, timestamp: Timestamp) -> bool {

@@ -1,7 +1,7 @@
 //! The checks of a produced batch that need no decompression.
 //!
 //! [`validate`] always checks the checksum, the header and the counts. It also reads uncompressed records and checks
-//! their structure, offset deltas, timestamps and, if the topic requires them, keys.
+//! their structure, offset deltas, timestamps and, if the topic requires them, keys and schema ids.
 //! [`decompress_and_check`](crate::decompress_and_check()) reads compressed records; [`ProduceRules::must_decompress`]
 //! decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka would report
 //! is returned.
@@ -14,7 +14,8 @@ use std::borrow::Cow;
 
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::{ProduceRules, TimestampType};
-use super::record_scan::walk;
+use super::record_scan::{Findings, walk};
+use super::schema_ids::SchemaIdUse;
 use crate::batch::Batch;
 use crate::batch::header::{
     BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD, MAGIC, MIN_BATCH_LENGTH, STAMP_LEN,
@@ -31,6 +32,7 @@ pub struct ProducedBatch<'a> {
     bytes: Cow<'a, [u8]>,
     /// The new header of the batch, if it differs from the one that the producer sent.
     new_header: Option<[u8; HEADER_LEN]>,
+    pub(super) schema_ids: Option<Box<[SchemaIdUse]>>,
 }
 
 impl<'a> ProducedBatch<'a> {
@@ -49,9 +51,16 @@ impl<'a> ProducedBatch<'a> {
         &self.bytes[HEADER_LEN..]
     }
 
+    /// Returns the first use of each schema id, in the order of the records. Returns `None` if the rules require no
+    /// ids, or if the records are not decompressed yet.
+    pub fn schema_ids(&self) -> Option<&[SchemaIdUse]> {
+        self.schema_ids.as_deref()
+    }
+
     /// Returns the batch with its own copy of the bytes, so that it no longer borrows from the request.
     pub fn into_owned(self) -> ProducedBatch<'static> {
-        ProducedBatch { header: self.header, bytes: Cow::Owned(self.bytes.into_owned()), new_header: self.new_header }
+        let ProducedBatch { header, bytes, new_header, schema_ids } = self;
+        ProducedBatch { header, bytes: Cow::Owned(bytes.into_owned()), new_header, schema_ids }
     }
 
     #[cfg(test)]
@@ -96,22 +105,31 @@ impl<'a> ProducedBatch<'a> {
     }
 
     fn unchanged(batch: &Batch<'a>) -> ProducedBatch<'a> {
-        ProducedBatch { header: *batch.header(), bytes: Cow::Borrowed(batch.bytes()), new_header: None }
+        ProducedBatch {
+            header: *batch.header(),
+            bytes: Cow::Borrowed(batch.bytes()),
+            new_header: None,
+            schema_ids: None,
+        }
     }
 
     /// Returns a batch of the records in `bytes`, which begins with [`HEADER_LEN`] unused bytes. The length and the
     /// checksum in `header` are computed here.
-    pub(crate) fn rebuilt(mut header: BatchHeader, mut bytes: Vec<u8>) -> ProducedBatch<'static> {
+    pub(crate) fn rebuilt(
+        mut header: BatchHeader,
+        mut bytes: Vec<u8>,
+        schema_ids: Option<Box<[SchemaIdUse]>>,
+    ) -> ProducedBatch<'static> {
         header.batch_length = i32::try_from(bytes.len() - LOG_OVERHEAD).expect("held against max.message.bytes");
         header.crc = crc32c_of_parts([&header.encode()[CRC_COVERS_FROM..], &bytes[HEADER_LEN..]]);
         bytes[..HEADER_LEN].copy_from_slice(&header.encode());
         // A codec reserves memory for the worst case, and the batch may have to wait for others.
         bytes.shrink_to_fit();
-        ProducedBatch { header, bytes: Cow::Owned(bytes), new_header: None }
+        ProducedBatch { header, bytes: Cow::Owned(bytes), new_header: None, schema_ids }
     }
 }
 
-/// Checks `records` of a Produce request, which must be one batch, and allocates nothing.
+/// Checks `records` of a Produce request, which must be one batch. Allocates only for schema ids.
 ///
 /// Up to 16 bytes after the batch are ignored, as in Apache Kafka. More of them could be the start of another batch.
 pub fn validate<'a>(records: &'a [u8], rules: &ProduceRules) -> Result<ProducedBatch<'a>, InvalidBatch> {
@@ -121,17 +139,17 @@ pub fn validate<'a>(records: &'a [u8], rules: &ProduceRules) -> Result<ProducedB
     let compression = check_header(batch.header())?;
     let header = *batch.header();
     check_append_time(&header, rules)?;
-    let largest = match compression {
+    let Findings { largest, schema_ids } = match compression {
         Compression::None => walk(&header, batch.body(), rules)?,
         // The broker decompresses these records later, and only if `ProduceRules::must_decompress` says so.
-        _ => header.max_timestamp,
+        _ => Findings { largest: header.max_timestamp, schema_ids: None },
     };
     // For a batch that gets another codec, the size afterwards counts.
     if !rules.recompresses(compression) {
         rules.check_fits_segment(batch.bytes().len())?;
     }
     let (attributes, max_timestamp) = rules.stored_fields(header.attributes, largest);
-    let mut produced = ProducedBatch::unchanged(&batch);
+    let mut produced = ProducedBatch { schema_ids, ..ProducedBatch::unchanged(&batch) };
     produced.set_header(BatchHeader { attributes, max_timestamp, ..header });
     Ok(produced)
 }

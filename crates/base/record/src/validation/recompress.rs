@@ -6,7 +6,7 @@
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::ProduceRules;
 use super::produced_batch::ProducedBatch;
-use super::record_scan::{check_sizes, walk};
+use super::record_scan::{Findings, check_sizes, walk};
 use crate::batch::header::{BatchHeader, HEADER_LEN};
 use crate::codec::{CodecError, Compression, DecompressionLimits, decompress};
 
@@ -28,11 +28,11 @@ pub(crate) fn recompress(
         return Ok(batch.clone().into_owned());
     };
     let mut scratch = Vec::new();
-    let (body, largest) = if compression == Compression::None {
+    let (body, Findings { largest, schema_ids }) = if compression == Compression::None {
         *left = left
             .checked_sub(batch.body().len())
             .ok_or_else(|| CodecError::TooLarge { codec: Compression::None, allowed: std::mem::take(left) })?;
-        (batch.body(), header.max_timestamp)
+        (batch.body(), Findings { largest: header.max_timestamp, schema_ids: batch.schema_ids.clone() })
     } else {
         let decompressed = decompress(compression, batch.body(), &limits(*left), &mut scratch);
         *left = left.saturating_sub(match decompressed {
@@ -42,9 +42,9 @@ pub(crate) fn recompress(
             Err(CodecError::Corrupt { .. }) => scratch.capacity(),
         });
         decompressed?;
-        let largest = walk(&header, &scratch, rules)?;
+        let findings = walk(&header, &scratch, rules)?;
         check_sizes(&header, &scratch, rules)?;
-        (&scratch[..], largest)
+        (&scratch[..], findings)
     };
     let mut bytes = vec![0; HEADER_LEN];
     encoding.compress(body, &mut bytes);
@@ -54,7 +54,7 @@ pub(crate) fn recompress(
     let attributes = header.attributes.with_compression(encoding.compression);
     let (attributes, max_timestamp) = rules.stored_fields(attributes, largest);
     let header = BatchHeader { attributes, max_timestamp, ..header };
-    Ok(ProducedBatch::rebuilt(header, bytes))
+    Ok(ProducedBatch::rebuilt(header, bytes, schema_ids))
 }
 
 /// Returns the limits for decompressing one batch: at most `most` bytes of decompressed records. Any compression ratio

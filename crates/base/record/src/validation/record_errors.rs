@@ -58,7 +58,11 @@ pub fn record_faults(
             })
         }
         InvalidBatch::LogAppendTime => find_faults(records, budget, |_, record| Some(append_time_fault(record))),
-        InvalidBatch::OffsetDelta { index, .. } => vec![InvalidRecordReport { index, message: invalid.to_string() }],
+        InvalidBatch::OffsetDelta { index, .. }
+        | InvalidBatch::NoSchemaId { index, .. }
+        | InvalidBatch::TooManySchemaIds { index, .. } => {
+            vec![InvalidRecordReport { index, message: invalid.to_string() }]
+        }
         _ => Vec::new(),
     };
     budget.faults -= faults.len();

@@ -1,9 +1,10 @@
-//! The check of all records in a produced batch: their structure, offset deltas, timestamps and keys.
+//! The check of all records in a produced batch: their structure, offset deltas, timestamps, keys and schema ids.
 
 use super::fast_path::{UncheckedRecords, check_fast};
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::ProduceRules;
 use super::record_checks::{CheckedRecordFields, RecordValidator};
+use super::schema_ids::{SchemaIdCollector, SchemaIdUse};
 use crate::batch::header::BatchHeader;
 use crate::batch::malformed_record::MalformedRecord;
 use crate::batch::records::RecordFields;
@@ -11,35 +12,57 @@ use crate::batch::varint::ByteCursor;
 use crate::codec::{CodecError, Compression, Decompressor};
 use crate::ids::Timestamp;
 
-/// Checks every record of an uncompressed `body` and returns the largest timestamp.
-pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
-    let mut checks = RecordValidator::new(header, rules);
+/// The results of reading all records of a valid batch.
+pub(crate) struct Findings {
+    /// The largest timestamp.
+    pub(crate) largest: Timestamp,
+    /// The first use of each schema id; `None` unless the rules require ids.
+    pub(crate) schema_ids: Option<Box<[SchemaIdUse]>>,
+}
+
+impl Findings {
+    fn of(checks: RecordValidator, ids: Option<SchemaIdCollector>) -> Result<Findings, InvalidBatch> {
+        Ok(Findings { largest: checks.finish()?, schema_ids: ids.map(SchemaIdCollector::finish) })
+    }
+}
+
+/// Checks every record of an uncompressed `body`.
+pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &ProduceRules) -> Result<Findings, InvalidBatch> {
+    let (mut checks, mut ids) = (RecordValidator::new(header, rules), SchemaIdCollector::new(rules));
     let mut rest = UncheckedRecords { index: 0, bytes: body };
     loop {
-        rest = check_fast(&mut checks, rest, header.record_count);
+        rest = match &mut ids {
+            None => check_fast(&mut checks, rest, header.record_count, &mut ()),
+            Some(ids) => check_fast(&mut checks, rest, header.record_count, ids),
+        };
         if rest.index >= header.record_count {
             break;
         }
         // The fast check stops at an uncommon or invalid record. This one takes it, or finds its error.
-        rest = check_next(&mut checks, rest)?;
+        rest = check_next(&mut checks, ids.as_mut(), rest)?;
     }
-    if rest.bytes.is_empty() { checks.finish() } else { Err(trailing_bytes(header)) }
+    if rest.bytes.is_empty() { Findings::of(checks, ids) } else { Err(trailing_bytes(header)) }
 }
 
 /// Checks the next record of a batch and returns the ones after it. Unlike [`check_fast`], it takes records of any
 /// size, and returns the error of an invalid one.
+#[inline(always)]
 fn check_next<'a>(
     checks: &mut RecordValidator,
+    ids: Option<&mut SchemaIdCollector>,
     rest: UncheckedRecords<'a>,
 ) -> Result<UncheckedRecords<'a>, InvalidBatch> {
     let UncheckedRecords { index, bytes } = rest;
     let mut cursor = ByteCursor::new(bytes);
     let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
     checks.add(index, &CheckedRecordFields::of(&fields))?;
+    if let Some(ids) = ids {
+        ids.add(index, [fields.key, fields.value], fields.headers)?;
+    }
     Ok(UncheckedRecords { index: index + 1, bytes: cursor.remaining() })
 }
 
-/// Checks every record of a batch whose records `codec` has compressed to `body`, and returns the largest timestamp.
+/// Checks every record of a batch whose records `codec` has compressed to `body`.
 /// The records are decompressed in pieces and not kept. The number of decompressed bytes is subtracted from `left`,
 /// even if the batch is rejected; more than `left` bytes are the error [`CodecError::TooLarge`].
 pub(crate) fn walk_compressed(
@@ -48,15 +71,15 @@ pub(crate) fn walk_compressed(
     body: &[u8],
     rules: &ProduceRules,
     left: &mut usize,
-) -> Result<Timestamp, InvalidBatch> {
+) -> Result<Findings, InvalidBatch> {
     let mut stream = Decompressor::new(codec, body, *left)?;
-    let largest = walk_stream(header, &mut stream, rules);
+    let findings = walk_stream(header, &mut stream, rules);
     // A rejected batch has cost the work, too, so it counts against the budget of the request.
-    *left = match largest {
+    *left = match findings {
         Err(InvalidBatch::Compressed(CodecError::TooLarge { .. })) => 0,
         _ => stream.left(),
     };
-    largest
+    findings
 }
 
 /// Checks the size of each record in `body`, the decompressed records of a batch that [`walk`] has accepted.
@@ -74,18 +97,45 @@ fn walk_stream(
     header: &BatchHeader,
     stream: &mut Decompressor<'_>,
     rules: &ProduceRules,
-) -> Result<Timestamp, InvalidBatch> {
-    let mut checks = RecordValidator::new(header, rules);
+) -> Result<Findings, InvalidBatch> {
+    let (mut checks, mut ids) = (RecordValidator::new(header, rules), SchemaIdCollector::new(rules));
     for index in 0..header.record_count {
-        let (fields, size) = read_next(stream).map_err(|error| error.at(index))?;
-        rules.check_decompressed_size(index, size)?;
-        checks.add(index, &fields)?;
+        if ids.is_some() {
+            let bytes = whole_next(stream, index, rules)?;
+            let len =
+                bytes.len() - check_next(&mut checks, ids.as_mut(), UncheckedRecords { index, bytes })?.bytes.len();
+            stream.pass(len);
+        } else {
+            let (fields, size) = read_next(stream).map_err(|error| error.at(index))?;
+            rules.check_decompressed_size(index, size)?;
+            checks.add(index, &fields)?;
+        }
     }
     // Reading to the end also makes the codec verify its own checksum.
     if !stream.unread().is_empty() || stream.more()? {
         return Err(trailing_bytes(header));
     }
-    checks.finish()
+    Findings::of(checks, ids)
+}
+
+/// Returns the unread bytes of `stream` once they have all of the record `index`, or all that there is of it. A schema
+/// id may be anywhere among the headers, so the record can't be skipped in pieces.
+#[inline(always)]
+fn whole_next<'s>(
+    stream: &'s mut Decompressor<'_>,
+    index: i32,
+    rules: &ProduceRules,
+) -> Result<&'s [u8], InvalidBatch> {
+    loop {
+        let mut cursor = ByteCursor::new(stream.unread());
+        let is_cut = match declared_size(&mut cursor) {
+            Ok(size) => rules.check_decompressed_size(index, size).map(|()| size > cursor.remaining().len())?,
+            Err(reason) => reason == MalformedRecord::Truncated,
+        };
+        if !is_cut || !stream.more()? {
+            return Ok(stream.unread());
+        }
+    }
 }
 
 fn trailing_bytes(header: &BatchHeader) -> InvalidBatch {

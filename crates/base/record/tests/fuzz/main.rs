@@ -36,7 +36,7 @@ fn mutated_batches_are_accepted_or_rejected() {
         read(&bytes);
         let rules = rules(&mut random);
         let (valid, allocations) = counted(|| record::validate(&bytes, &rules));
-        assert_eq!(allocations, 0, "a check allocates nothing");
+        assert!(allocations == 0 || rules.schema_ids_required[1], "a check allocates only for schema ids");
         let Ok(batch) = valid else { continue };
         taken += 1;
         check_stored(&batch, false);
@@ -95,6 +95,7 @@ fn rules(random: &mut Random) -> ProduceRules {
         timestamp_type,
         encoding: (random.below(4) > 1).then(|| CompressionSetting::of(codec)),
         keys_required: random.below(4) == 0,
+        schema_ids_required: [false, random.below(8) == 0],
         headers_are_valid: random.below(4) == 0,
         max_decompressed_record_bytes: None,
     }

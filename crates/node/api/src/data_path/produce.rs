@@ -4,7 +4,7 @@
 //! The Produce requests of one turn take these steps together:
 //! 1. [`decode`] decodes each request and checks its batches, before any lock is taken;
 //! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition, and
-//!    finishes the [`schema_checks`] that need the registry;
+//!    finishes the [`schema_checks`] that need the registry, or step 3 before them;
 //! 3. [`decompress`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
 //! 4. [`append`] writes once for each partition, however many requests have batches for it;
 //! 5. [`requests`] builds a response to each request;

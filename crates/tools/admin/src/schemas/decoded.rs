@@ -6,8 +6,8 @@ use std::sync::Arc;
 use client::DecodedParts;
 use schema::{Format, Mismatch, SchemaId};
 
+use super::Side;
 use super::error::RegistryError;
-use super::framed_record::Side;
 
 /// The outcome of decoding a key or a value.
 #[derive(Clone, Debug)]

@@ -9,8 +9,8 @@ use tokio::time::{Instant, timeout};
 
 use super::decoded::{Decoded, DecodedRecord, NotDecoded};
 use super::error::RegistryError;
-use super::framed_record::{FramedRecord, Side};
 use super::registry::Registry;
+use super::{FramedRecord, Side};
 
 /// The longest wait for one schema with its references, unless the caller chooses another one.
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -9,15 +9,6 @@ const HEADER_END: &[u8] = b"_schema_id";
 /// The length of the zero byte and the schema id with which a key or a value may begin.
 const ID_PREFIX_LEN: usize = 5;
 
-/// The key or the value of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
-    /// The key of a record.
-    Key,
-    /// The value of a record.
-    Value,
-}
-
 /// The key and the value of a record, as far as they name a schema.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FramedRecord<'a> {
@@ -25,29 +16,6 @@ pub struct FramedRecord<'a> {
     pub key: Option<Framed<'a>>,
     /// The value; `None` if it is null or names no schema.
     pub value: Option<Framed<'a>>,
-}
-
-impl Side {
-    /// Returns `key` or `value`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Side::Key => "key",
-            Side::Value => "value",
-        }
-    }
-
-    /// Returns the name of the header that may name the schema of this side.
-    pub fn header(self) -> &'static str {
-        match self {
-            Side::Key => KEY_HEADER,
-            Side::Value => VALUE_HEADER,
-        }
-    }
-
-    /// Returns the subject that serializers choose by default for this side of the records of `topic`.
-    pub fn subject(self, topic: &str) -> String {
-        format!("{topic}-{}", self.name())
-    }
 }
 
 impl<'a> FramedRecord<'a> {

@@ -29,7 +29,7 @@ fn check_slowly(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, Invalid
 
 fn check(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
-    crate::validation::record_scan::walk(&header, &batch[HEADER_LEN..], rules)
+    crate::validation::record_scan::walk(&header, &batch[HEADER_LEN..], rules).map(|findings| findings.largest)
 }
 
 /// Returns the number of records in `batch` that the fast check leaves to the slow one.
@@ -37,7 +37,7 @@ fn unchecked(batch: &[u8]) -> i32 {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
     let mut checks = RecordValidator::new(&header, &ProduceRules::lenient(NOW));
     let rest = UncheckedRecords { index: 0, bytes: &batch[HEADER_LEN..] };
-    header.record_count - check_fast(&mut checks, rest, header.record_count).index
+    header.record_count - check_fast(&mut checks, rest, header.record_count, &mut ()).index
 }
 
 /// Generates records of one size, some of them a byte longer, whose timestamps differ by up to 40 ms.

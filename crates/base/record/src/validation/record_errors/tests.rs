@@ -11,6 +11,7 @@ const RULES: ProduceRules = ProduceRules {
     timestamp_type: TimestampType::CreateTime,
     encoding: None,
     keys_required: false,
+    schema_ids_required: [false; 2],
     headers_are_valid: false,
     max_decompressed_record_bytes: None,
 };

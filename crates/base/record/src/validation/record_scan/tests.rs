@@ -22,7 +22,7 @@ fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &Produce
         Compression::None => walk(header, body, rules),
         _ => walk_compressed(header, codec, &compressed, rules, &mut left),
     };
-    result.map_err(|invalid| match invalid {
+    result.map(|findings| findings.largest).map_err(|invalid| match invalid {
         InvalidBatch::Record { index, .. } => format!("record {index} cannot be read"),
         other => other.to_string(),
     })
@@ -77,6 +77,7 @@ proptest! {
     fn compressed_records_get_the_same_checks(
         records in any_records(),
         keys_required: bool,
+        schema_ids_required in prop_oneof![3 => Just([false; 2]), 1 => any::<[bool; 2]>()],
         earliest in prop_oneof![Just(i64::MAX), Just(1_000_000_000_000)],
         damage in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..3),
     ) {
@@ -86,7 +87,12 @@ proptest! {
             bytes[at] = value;
         }
         let now = Timestamp(1_500_000_000_000);
-        let rules = ProduceRules { keys_required, timestamp_before_max_ms: earliest, ..ProduceRules::lenient(now) };
+        let rules = ProduceRules {
+            keys_required,
+            schema_ids_required,
+            timestamp_before_max_ms: earliest,
+            ..ProduceRules::lenient(now)
+        };
         let judged = |codec| walked(&header(&bytes), codec, &bytes[HEADER_LEN..], &rules);
         for codec in CODECS {
             prop_assert_eq!(judged(codec), judged(Compression::None), "{}", codec);

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use foldhash::fast::FixedState;
-use record::{Offset, ProduceRules, ProducedBatch, RecordErrorBudget, Timestamp};
+use record::{Offset, ProduceRules, ProducedBatch, RecordErrorBudget, SchemaIdUse, Timestamp};
 use replica_runtime::error_codes::append_failure;
 use replica_runtime::partition::{AckCondition, FlushHold, Partition, PartitionAppendError};
 use smallvec::SmallVec;
@@ -39,8 +39,6 @@ pub struct BulkAppends<'f> {
     pub verifications: PendingTxnVerifications,
     /// The batches whose schema ids are not checked yet, in order.
     pub schema_checks: Vec<(BatchPosition, SchemaCheck)>,
-    /// The bytes that the event loop has decompressed in this turn to check schema ids.
-    pub schema_work: usize,
 }
 
 /// The batches for one partition from all Produce requests of one turn.
@@ -104,6 +102,11 @@ impl<'f> BulkAppends<'f> {
         Ok(position)
     }
 
+    /// Returns the schema ids of the batch at `position`; `None` unless its records have passed their checks.
+    pub fn schema_ids(&self, position: BatchPosition) -> Option<&[SchemaIdUse]> {
+        self.partitions[position.append].batches[position.batch].schema_ids()
+    }
+
     /// Returns whether batches have to be decompressed and checked before [`BulkAppends::append_all`].
     pub fn needs_decompression(&self) -> bool {
         !self.unread.is_empty()
@@ -121,8 +124,8 @@ impl<'f> BulkAppends<'f> {
     /// Copies the batches out of the received requests, so that they stay valid when the requests are gone.
     pub fn into_owned(self) -> BulkAppends<'static> {
         let partitions = self.partitions.into_iter().map(PartitionProduceBatches::into_owned).collect();
-        let BulkAppends { indexes, faults, loop_work, unread, verifications, schema_checks, schema_work, .. } = self;
-        BulkAppends { partitions, indexes, faults, loop_work, unread, verifications, schema_checks, schema_work }
+        let BulkAppends { indexes, faults, loop_work, unread, verifications, schema_checks, .. } = self;
+        BulkAppends { partitions, indexes, faults, loop_work, unread, verifications, schema_checks }
     }
 
     /// Returns the size of all batches that are to be appended together, in bytes.
@@ -228,7 +231,7 @@ impl<'f> BulkAppends<'f> {
         let appended = self.partitions.iter_mut().map(append).collect();
         self.partitions.clear();
         self.indexes.clear();
-        (self.faults, self.loop_work, self.schema_work) = Default::default();
+        (self.faults, self.loop_work) = Default::default();
         appended
     }
 }

@@ -107,7 +107,12 @@ fn gather<'f>(
     // Before the append, so that NOT_ENOUGH_REPLICAS means that nothing was written.
     fields.required_acks.check(partition, context.view.image(), context.node)?;
     let records = data.records.as_ref().and_then(wire::Records::bytes).unwrap_or_default();
-    let rules = ProduceRules { headers_are_valid: context.has_valid_headers, ..partition.rules(context.now) };
+    let validation = partition.schema_validation();
+    let rules = ProduceRules {
+        headers_are_valid: context.has_valid_headers,
+        schema_ids_required: validation.map_or([false; 2], |sides| sides.map(|side| side.is_on)),
+        ..partition.rules(context.now)
+    };
     let batch = record::validate(records, &rules)
         .map_err(|invalid| BatchError::invalid(&invalid, records, &rules, &mut appends.faults, partition))?;
     fields.check_attributes(batch.header().attributes)?;
@@ -115,17 +120,15 @@ fn gather<'f>(
     written.records += u64::from(header.record_count.unsigned_abs());
     written.bytes += records.len() as u64;
     let topic = &topic.as_ref().map_err(KafkaError::clone)?.name;
-    let schema_check = match partition.schema_validation() {
-        Some(validation) => {
-            let order = BatchOrder::of(partition.topic_id(), partition.index(), &header);
-            let turn = (&mut appends.schema_work, !appends.schema_checks.is_empty());
-            SchemaCheck::begin(context.node, (topic, validation), (batch.bytes(), order), turn)?
-        }
-        None => None,
-    };
     let add = |appends: &mut BulkAppends<'f>| {
         let position = appends.add(partition, batch, &rules)?;
-        appends.schema_checks.extend(schema_check.map(|check| (position, check)));
+        if let Some(validation) = validation {
+            let order = BatchOrder::of(partition.topic_id(), partition.index(), &header);
+            let check = SchemaCheck { topic: Arc::clone(topic), validation, order };
+            if !check.passes_at_once(context.node, appends.schema_ids(position), !appends.schema_checks.is_empty()) {
+                appends.schema_checks.push((position, check));
+            }
+        }
         Ok(position)
     };
     let Some(producer) = fields.transactional_producer(header.attributes) else { return add(appends) };

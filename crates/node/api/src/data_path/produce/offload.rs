@@ -50,30 +50,55 @@ pub fn append_on_pool(
     reserved: OwnedSemaphorePermit,
 ) -> PendingResponse {
     let mut requests: ProduceRequests<'static> = requests.into_iter().map(ProduceCall::into_owned).collect();
-    // The batches borrow the connection's read buffer, which is reused after the turn.
-    let mut appends = appends.into_owned();
-    let (done, appended) = oneshot::channel();
     let has_acks_0 = requests.iter().any(|request| request.acks == 0);
-    let (node, responding) = (Arc::clone(node), Arc::clone(node));
-    // A task of its own, because the future below is dropped with the connection, and `acks=0` must still append.
-    tokio::task::spawn_local(async move {
-        let turn = node.clients.recompression_budget.pool_turn().await;
-        let mut allowance = DecompressionAllowance::on_pool(node.config.max_request_bytes);
-        let clock = node.clock.clone();
-        node.pools.general.run(Box::new(move || {
-            // The budget stays reserved until the job ends, even if the connection closes before.
-            let _held = (reserved, turn);
-            if appends.decompress_all(&mut allowance, || has_acks_0 || !done.is_closed()) {
-                // Other batches may have been appended meanwhile, with later times than that of this turn.
-                appends.set_pool_append_time(Timestamp(clock.stamp_ms()));
-                // Fails when the connection has closed.
-                let _ = done.send(appends.append_all());
-            }
-        }));
+    let (clock, responding) = (node.clock.clone(), Arc::clone(node));
+    // The batches borrow the connection's read buffer, which is reused after the turn.
+    let appended = decompress_then(node, appends.into_owned(), reserved, has_acks_0, move |mut appends| {
+        // Other batches may have been appended meanwhile, with later times than that of this turn.
+        appends.set_pool_append_time(Timestamp(clock.stamp_ms()));
+        appends.append_all()
     });
     Box::pin(async move {
         let Ok(appended) = appended.await else { return DeferredResponse::Close("the node stops".into()) };
         let close_reason = settle(&mut requests, &appended);
         wait_for_acks::respond_when_safe(responding, requests, appended, close_reason).await
     })
+}
+
+/// Decompresses the batches without appending them, because their schema ids must be checked in between.
+///
+/// # Errors
+/// The node stops, or [`reserve_or_decompress`] has failed. The connection has to close.
+pub async fn decompress(
+    node: &Arc<Node>,
+    mut appends: BulkAppends<'static>,
+) -> Result<BulkAppends<'static>, CloseReason> {
+    let Some(reserved) = reserve_or_decompress(node, &mut appends)? else { return Ok(appends) };
+    decompress_then(node, appends, reserved, false, |appends| appends).await.map_err(|_| "the node stops".into())
+}
+
+/// Decompresses the batches on a thread of the pool, and passes them to `then` there. Gives up when the receiver of the
+/// result is dropped, unless it `must_finish`.
+fn decompress_then<T: Send + 'static>(
+    node: &Arc<Node>,
+    mut appends: BulkAppends<'static>,
+    reserved: OwnedSemaphorePermit,
+    must_finish: bool,
+    then: impl FnOnce(BulkAppends<'static>) -> T + Send + 'static,
+) -> oneshot::Receiver<T> {
+    let (node, (done, result)) = (Arc::clone(node), oneshot::channel());
+    // A task of its own, because the receiver is dropped with the connection, and `acks=0` must still append.
+    tokio::task::spawn_local(async move {
+        let turn = node.clients.recompression_budget.pool_turn().await;
+        let mut allowance = DecompressionAllowance::on_pool(node.config.max_request_bytes);
+        node.pools.general.run(Box::new(move || {
+            // The budget stays reserved until the job ends, even if the connection closes before.
+            let _held = (reserved, turn);
+            if appends.decompress_all(&mut allowance, || must_finish || !done.is_closed()) {
+                // Fails when the connection has closed.
+                let _ = done.send(then(appends));
+            }
+        }));
+    });
+    result
 }

@@ -45,8 +45,15 @@ pub fn append_when_verified(
             let answers = node.coordinators.transactions.complete_verification(&request.verification).await;
             apply(&request, &answers, &mut appends);
         }
+        if !appends.schema_checks.is_empty() && appends.needs_decompression() {
+            appends = match offload::decompress(&node, appends).await {
+                Ok(appends) => appends,
+                Err(reason) => return DeferredResponse::Close(reason),
+            };
+        }
         for (position, check) in std::mem::take(&mut appends.schema_checks) {
-            if let Err(refusal) = check.finish(&node).await {
+            // A batch without ids was refused when it was decompressed.
+            if let Err(refusal) = check.finish(&node, appends.schema_ids(position).unwrap_or_default()).await {
                 appends.refuse(position, refusal);
             }
         }
