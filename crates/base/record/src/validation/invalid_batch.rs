@@ -1,6 +1,5 @@
 //! The reasons for which a broker rejects a produced batch.
 
-use super::schema_ids::IDS_MAX;
 use crate::batch::header::{HEADER_LEN, LOG_OVERHEAD, MIN_BATCH_LENGTH};
 use crate::batch::malformed_record::MalformedRecord;
 use crate::codec::CodecError;
@@ -137,12 +136,14 @@ pub enum InvalidBatch {
         index: i32,
     },
     /// The records name more schemas than a broker looks up for one batch.
-    #[error("the {} of record {index} in the batch has another schema id after {IDS_MAX} different ones", side.name())]
+    #[error("the {} of record {index} in the batch has another schema id after {max} different ones", side.name())]
     TooManySchemaIds {
         /// The part of the record that has the id.
         side: Side,
         /// The index of the record in the batch, from 0.
         index: i32,
+        /// The largest number of different ids in a batch.
+        max: usize,
     },
     /// A record of a compressed batch is larger than `max.decompressed.message.bytes` allows.
     #[error(

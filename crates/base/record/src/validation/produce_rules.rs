@@ -31,7 +31,7 @@ pub struct ProduceRules {
     pub encoding: Option<CompressionSetting>,
     /// Set if the topic is compacted. A record without a key is then rejected.
     pub keys_required: bool,
-    /// Whether keys, and whether values, must name a schema unless they are null (`confluent.*.schema.validation`).
+    /// Set for keys, and for values, if they must name a schema or be null (`confluent.*.schema.validation`).
     pub schema_ids_required: [bool; 2],
     /// Set if the producer is known to write correct headers. The largest timestamp of compressed records is then taken
     /// from `max_timestamp`, without decompressing them.

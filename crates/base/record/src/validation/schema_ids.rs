@@ -8,7 +8,7 @@ use crate::batch::records::Headers;
 use crate::framing::{Framed, SchemaId, Side};
 
 /// The largest number of different ids in one batch. Each may cost a request to the registry.
-pub(crate) const IDS_MAX: usize = 1000;
+const IDS_MAX: usize = 1000;
 
 /// The first use of a schema id in the keys of a batch, or in its values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct SchemaIdUse {
 
 /// The schema ids in the records that were read so far.
 pub(crate) struct SchemaIdCollector {
-    /// Whether keys need an id, and whether values do.
+    /// The sides that need an id: keys first, then values.
     required: [bool; 2],
     /// The id of the last key, and that of the last value. Nearly all records repeat them.
     last: [Option<SchemaId>; 2],
@@ -97,7 +97,7 @@ impl SchemaIdCollector {
     fn add_other(&mut self, SchemaIdUse { id, side, index }: SchemaIdUse) -> Result<(), InvalidBatch> {
         self.first_uses.entry((side, id)).or_insert(index);
         if self.first_uses.len() > IDS_MAX {
-            return Err(InvalidBatch::TooManySchemaIds { side, index });
+            return Err(InvalidBatch::TooManySchemaIds { side, index, max: IDS_MAX });
         }
         self.last[side as usize] = Some(id);
         Ok(())

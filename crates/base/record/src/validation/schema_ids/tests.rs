@@ -66,7 +66,7 @@ fn the_number_of_ids_is_bounded() {
     let records: Vec<_> = (0..=IDS_MAX as i32).map(|id| record(None, Some(framed(id, 0)))).collect();
     assert_eq!(ids(&records[1..], &VALUES).unwrap().len(), IDS_MAX);
     let index = IDS_MAX as i32;
-    assert_eq!(ids(&records, &VALUES), Err(InvalidBatch::TooManySchemaIds { side: Side::Value, index }));
+    assert_eq!(ids(&records, &VALUES), Err(InvalidBatch::TooManySchemaIds { side: Side::Value, index, max: IDS_MAX }));
 }
 
 #[test]
