@@ -3,10 +3,12 @@
 import os
 import time
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
+from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer
 
 COUNT, STEP, WORK_SECONDS = 300, 10, 0.05
 CLUSTER = {"bootstrap.servers": os.environ["OTTLA_BOOTSTRAP"]}
+# `committed` raises these while a group moves to another node, and doesn't mark them as retriable.
+MOVING = {KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS}
 
 
 def write_numbers():
@@ -21,12 +23,12 @@ def write_numbers():
 
 
 def repeated(call, *arguments):
-    """Repeats a call of a transaction for as long as its error says so."""
+    """Repeats a call for as long as its error says so."""
     while True:
         try:
             return call(*arguments)
         except KafkaException as failure:
-            if not failure.args[0].retriable():
+            if not failure.args[0].retriable() and failure.args[0].code() not in MOVING:
                 raise
 
 
@@ -54,7 +56,7 @@ def copy_numbers():
             if not failure.args[0].txn_requires_abort():
                 raise
             repeated(producer.abort_transaction)
-            for partition in consumer.committed(consumer.assignment()):
+            for partition in repeated(consumer.committed, consumer.assignment()):
                 partition.offset = partition.offset if partition.offset >= 0 else OFFSET_BEGINNING
                 consumer.seek(partition)
     consumer.close()
