@@ -3,7 +3,7 @@
 import os
 import time
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 COUNT, STEP, WORK_SECONDS = 300, 10, 0.05
 CLUSTER = {"bootstrap.servers": os.environ["OTTLA_BOOTSTRAP"]}
@@ -57,7 +57,9 @@ def copy_numbers():
                 raise
             repeated(producer.abort_transaction)
             for partition in repeated(consumer.committed, consumer.assignment()):
-                partition.offset = partition.offset if partition.offset >= 0 else OFFSET_BEGINNING
+                # Not OFFSET_BEGINNING: if librdkafka 2.16 loses the partition while it looks that up, it fetches
+                # although it has stopped, and so returns records twice after the next assignment.
+                partition.offset = max(partition.offset, 0)
                 consumer.seek(partition)
     consumer.close()
 
