@@ -49,6 +49,8 @@ def copy_numbers():
             for record in records:
                 producer.produce("copies", record.value(), partition=record.partition())
             time.sleep(WORK_SECONDS)
+            # The abort of librdkafka 2.16 hangs if it loses the connection with a batch under way.
+            producer.flush()
             repeated(producer.send_offsets_to_transaction, positions, member)
             repeated(producer.commit_transaction)
             copied.update(record.value() for record in records)

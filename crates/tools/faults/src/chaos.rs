@@ -28,9 +28,12 @@ const LATE: Effect = Effect::Delay(Duration::from_millis(300));
 
 /// The faults that requests meet. Lookups of offsets meet none: tests make their assertions with them, by calls that
 /// many clients don't retry.
+///
+/// A real cause that fails a batch also fails those under way behind it. If they reached the node, they would overtake
+/// a producer's first batch, or make librdkafka take a new epoch, in which its retries are no duplicates any more.
 const ON_REQUESTS: [(ApiKey, Effect); 21] = [
-    (ApiKey::PRODUCE, Effect::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
-    (ApiKey::PRODUCE, Effect::Refuse(ErrorCode::KAFKA_STORAGE_ERROR)),
+    (ApiKey::PRODUCE, Effect::RefuseAndClose(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
+    (ApiKey::PRODUCE, Effect::RefuseAndClose(ErrorCode::KAFKA_STORAGE_ERROR)),
     (ApiKey::PRODUCE, Effect::LoseResponse),
     (ApiKey::PRODUCE, LATE),
     (ApiKey::FETCH, Effect::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
@@ -103,8 +106,7 @@ impl Chaos {
     fn await_request(&mut self, index: usize) {
         let ((api, effect), mut ledger) = (ON_REQUESTS[index], self.injector.ledger.lock());
         if !ledger.is_waiting(self.last_ids[index]) {
-            let spares_first_batches = matches!(effect, Effect::Refuse(_));
-            let selector = Selector { api: Some(api), spares_first_batches, ..Selector::default() };
+            let selector = Selector { api: Some(api), ..Selector::default() };
             self.last_ids[index] = ledger.add(Fault::OnRequests(RequestFault { selector, effect, count: 1 })).id;
         }
     }

@@ -35,9 +35,6 @@ pub struct Selector {
     pub topic: Option<String>,
     /// A group that the request names.
     pub group: Option<String>,
-    /// `true` if the request must not have a producer's first batch for a partition. A broker takes any sequence number
-    /// from a producer that it doesn't know, so the second batch would overtake a first that is refused.
-    pub spares_first_batches: bool,
 }
 
 /// The effect of a fault on a request that meets it.
@@ -45,6 +42,8 @@ pub struct Selector {
 pub enum Effect {
     /// The request is not carried out, and gets this error.
     Refuse(ErrorCode),
+    /// The request gets this error, and then the connection closes. No request behind it is carried out.
+    RefuseAndClose(ErrorCode),
     /// The response is held back for this time.
     Delay(Duration),
     /// The connection closes in place of the response.
@@ -79,7 +78,7 @@ impl Display for Fault {
 
 impl Display for RequestFault {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Selector { api, topic, group, .. } = &self.selector;
+        let Selector { api, topic, group } = &self.selector;
         let requests = [
             Some(self.count.to_string()),
             api.map(|api| api.to_string()),
@@ -90,6 +89,7 @@ impl Display for RequestFault {
         let requests = requests.into_iter().flatten().collect::<Vec<_>>().join(" ");
         match self.effect {
             Effect::Refuse(code) => write!(f, "answer {requests} with {code}"),
+            Effect::RefuseAndClose(code) => write!(f, "answer {requests} with {code}, and close the connection"),
             Effect::Delay(delay) => write!(f, "answer {requests} {} ms late", delay.as_millis()),
             Effect::LoseResponse => write!(f, "lose the response to {requests}"),
             Effect::ExpireMember => write!(f, "let the member's session time out before {requests}"),

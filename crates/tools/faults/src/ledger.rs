@@ -86,11 +86,12 @@ impl Ledger {
         let selector = std::mem::take(&mut fault.selector);
         let topic = selector.topic.clone().or_else(|| self.name_of(*subjects?.topics.first()?));
         let group = selector.group.clone().or_else(|| Some((*subjects?.groups.first()?).to_owned()));
-        (fault.count, fault.selector) = (1, Selector { api: Some(api), topic, group, ..Selector::default() });
+        (fault.count, fault.selector) = (1, Selector { api: Some(api), topic, group });
         let met = match fault.effect {
-            Effect::Refuse(code) => {
+            Effect::Refuse(code) | Effect::RefuseAndClose(code) => {
                 let topic = selector.topic.map(|name| (self.topic_ids.get(&name).copied(), name));
-                Met::Refusal(Refusal { code, topic, group: selector.group })
+                let closes = fault.effect == Effect::RefuseAndClose(code);
+                Met::Refusal(Refusal { code, topic, group: selector.group, closes })
             }
             Effect::Delay(delay) => Met::Delay(delay, self.cleared.subscribe()),
             Effect::LoseResponse => Met::LostResponse,
@@ -106,7 +107,7 @@ impl Ledger {
     }
 
     fn fits(&self, fault: &RequestFault, api: ApiKey, subjects: Option<&Subjects<'_>>) -> bool {
-        let Selector { api: wanted, topic, group, spares_first_batches } = &fault.selector;
+        let Selector { api: wanted, topic, group } = &fault.selector;
         if wanted.is_some_and(|wanted| wanted != api) {
             return false;
         }
@@ -119,9 +120,8 @@ impl Ledger {
         subjects.is_answered
             && topic.as_ref().is_none_or(names_topic)
             && group.as_ref().is_none_or(|group| subjects.groups.contains(&group.as_str()))
-            && !(*spares_first_batches && subjects.has_first_batch)
             && match fault.effect {
-                Effect::Refuse(_) => subjects.can_be_refused,
+                Effect::Refuse(_) | Effect::RefuseAndClose(_) => subjects.can_be_refused,
                 Effect::ExpireMember => !subjects.member.is_empty(),
                 Effect::Delay(_) | Effect::LoseResponse => true,
             }

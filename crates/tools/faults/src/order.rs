@@ -106,7 +106,7 @@ impl RequestFilter {
     fn with(self, effect: Effect) -> Result<Fault, FaultError> {
         let RequestFilter { request, topic, group, count } = self;
         let api = request.as_deref().map(api_named).transpose()?;
-        let selector = Selector { api, topic, group, spares_first_batches: false };
+        let selector = Selector { api, topic, group };
         if api.is_none() && selector.topic.is_none() && selector.group.is_none() {
             return Err(FaultError::Invalid("name a kind of request, a topic or a group".to_owned()));
         }

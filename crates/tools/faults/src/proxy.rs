@@ -31,6 +31,8 @@ enum Preparation {
     None,
     /// The node gets this frame in its place.
     Substitute(Vec<u8>),
+    /// The node gets this frame in its place, and none of the later requests.
+    LastSubstitute(Vec<u8>),
     /// The member is removed from the group, and the witness told of `fault`.
     Expire {
         group: String,
@@ -73,6 +75,12 @@ impl Relay<'_> {
             match self.inspect(&frame) {
                 Preparation::None => {}
                 Preparation::Substitute(substitute) => frame = substitute,
+                Preparation::LastSubstitute(substitute) => {
+                    node.send(&substitute).await?;
+                    // Unread bytes would turn the close into a reset, which may destroy the response.
+                    while client.next(REQUEST_BYTES_MAX).await?.is_some() {}
+                    break;
+                }
                 // The member may be gone already, or be of a kind of group that can't remove one.
                 Preparation::Expire { group, member, fault } => {
                     if self.operator.remove_member(&group, member).await.is_ok() {
@@ -98,6 +106,9 @@ impl Relay<'_> {
         let subjects = known.as_ref().map(|request| request.subjects());
         let met = ledger.meet(api, subjects.as_ref());
         let preparation = match (&met, known.zip(subjects)) {
+            (Some(Met::Refusal(refusal)), Some((known, _))) if refusal.closes => {
+                Preparation::LastSubstitute(known.substitute(refusal))
+            }
             (Some(Met::Refusal(refusal)), Some((known, _))) => Preparation::Substitute(known.substitute(refusal)),
             (Some(Met::Expiry(fault)), Some((_, Subjects { groups, member, .. }))) => {
                 Preparation::Expire { group: groups.concat(), member: member.to_owned(), fault: fault.clone() }
@@ -123,7 +134,10 @@ impl Relay<'_> {
                 }
                 match met {
                     Some(Met::Refusal(refusal)) => {
-                        frame = refused(&request, &refusal, &frame).map_err(io::Error::other)?
+                        frame = refused(&request, &refusal, &frame).map_err(io::Error::other)?;
+                        if refusal.closes {
+                            return client.send(&frame).await;
+                        }
                     }
                     Some(Met::Delay(delay, mut cleared)) => _ = tokio::time::timeout(delay, cleared.changed()).await,
                     Some(Met::LostResponse) => return Ok(()),

@@ -37,8 +37,6 @@ pub struct Subjects<'a> {
     pub groups: Vec<&'a str>,
     /// The member of the group that commits by the request; empty for none.
     pub member: &'a str,
-    /// `true` if the request has the first batch of an idempotent producer for a partition.
-    pub has_first_batch: bool,
     /// `false` for a request without a response.
     pub is_answered: bool,
     /// `false` if the response has no place for an error.
@@ -48,14 +46,7 @@ pub struct Subjects<'a> {
 impl<'a> Subjects<'a> {
     fn of_groups(groups: impl IntoIterator<Item = &'a str>) -> Subjects<'a> {
         let groups = groups.into_iter().collect();
-        Subjects {
-            topics: Vec::new(),
-            groups,
-            member: "",
-            has_first_batch: false,
-            is_answered: true,
-            can_be_refused: true,
-        }
+        Subjects { topics: Vec::new(), groups, member: "", is_answered: true, can_be_refused: true }
     }
 
     /// Returns the subjects of a request whose errors stand at its topics.
@@ -74,6 +65,8 @@ pub struct Refusal {
     pub topic: Option<(Option<Uuid>, String)>,
     /// The only group that gets it; `None` for all.
     pub group: Option<String>,
+    /// `true` if the connection closes after the response.
+    pub closes: bool,
 }
 
 impl Refusal {
@@ -215,7 +208,12 @@ mod tests {
         let topic = |name| TopicProduceData { name, partition_data: partition_data(), ..Default::default() };
         let request =
             ProduceRequest { acks: -1, topic_data: vec![topic("a"), topic("b")].into(), ..Default::default() };
-        let refusal = Refusal { code: ErrorCode::INVALID_RECORD, topic: Some((None, "a".to_owned())), group: None };
+        let refusal = Refusal {
+            code: ErrorCode::INVALID_RECORD,
+            topic: Some((None, "a".to_owned())),
+            group: None,
+            closes: false,
+        };
         let stored = PartitionProduceResponse { index: 4, base_offset: 9, ..Default::default() };
         let stored = TopicProduceResponse { name: "b", partition_responses: vec![stored].into(), ..Default::default() };
         let (mut asked, mut answered) = (Vec::new(), Vec::new());

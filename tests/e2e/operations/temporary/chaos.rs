@@ -3,9 +3,14 @@
 use std::fs;
 use std::process::Command;
 
+use harness::batch::{self, Identity, Record};
+use harness::calls::{PRODUCE, base_offset, produce_request};
+use harness::connection::{Connection, framed};
 use harness::tools::{kafka_jvm, python, run};
+use kafka_protocol::messages::ProduceRequest;
+use rustix::process::Signal;
 
-use super::Workplace;
+use super::{Started, Workplace};
 use crate::foreign_clients::clients::{Client, require_fresh};
 use crate::foreign_clients::session::{installed, source};
 
@@ -72,6 +77,33 @@ fn librdkafka_counts_exactly_under_chaos() {
 #[test(slow, needs_tools)]
 fn franz_go_counts_exactly_under_chaos() {
     counts_exactly_under_chaos(Client::FranzGo);
+}
+
+#[test]
+fn no_batch_reaches_the_node_behind_one_that_chaos_refuses() {
+    let place = Workplace::with_seed(TOPICS);
+    // This seed begins with both errors for batches.
+    let mut command = place.ottla("run --seed seed.json --chaos 33 -- sh -c");
+    let mut cluster = Started::new(command.arg("echo $OTTLA_BOOTSTRAP; exec cat"));
+    let request = |sequence| {
+        let batch = batch::encode(Identity { producer_id: 7, epoch: 0, sequence }, &[Record::of(vec![1])]);
+        framed(PRODUCE, sequence, &produce_request("numbers", 0, batch))
+    };
+    let (mut next, mut errors) = (0, Vec::new());
+    while next < 20 {
+        let mut connection = Connection::to(cluster.1.trim());
+        // Chaos may cut the connection at any time.
+        let _ = connection.send(&[request(next), request(next + 1)].concat());
+        for (sequence, response) in std::iter::from_fn(|| connection.answer::<ProduceRequest>(PRODUCE)).take(2) {
+            assert_eq!(sequence, next, "after {errors:?}: {:?}", base_offset(&response));
+            match base_offset(&response) {
+                Ok(offset) => next = i32::try_from(offset).unwrap() + 1,
+                Err(error) => errors.push(error),
+            }
+        }
+    }
+    assert!(!errors.is_empty());
+    cluster.exit_code_after(Signal::TERM);
 }
 
 #[test(slow, needs_tools)]

@@ -1,6 +1,5 @@
 //! Errors for the requests that write and read records.
 
-use record::Batch;
 use wire::messages::fetch::{FetchRequest, FetchResponse, PartitionData};
 use wire::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceResponse,
@@ -14,12 +13,7 @@ impl<'a> Refusable<'a> for ProduceRequest<'a> {
     const NAMES_GROUPS: bool = false;
 
     fn subjects(&self) -> Subjects<'a> {
-        let is_first = |partition: PartitionProduceData<'_>| {
-            let batch = partition.records.and_then(|records| Batch::parse(records.bytes()?).ok());
-            batch.is_some_and(|batch| batch.header().base_sequence == 0)
-        };
         Subjects {
-            has_first_batch: self.topic_data.iter().flat_map(|topic| topic.partition_data).any(is_first),
             is_answered: self.acks != 0,
             ..Subjects::of_topics(self.topic_data.iter().map(|topic| TopicName(topic.name, topic.topic_id)))
         }
