@@ -7,7 +7,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
 COUNT, STEP, WORK_SECONDS = 300, 10, 0.05
 CLUSTER = {"bootstrap.servers": os.environ["OTTLA_BOOTSTRAP"]}
-# `committed` raises these while a group moves to another node, and doesn't mark them as retriable.
+# A request for offsets gets these while its group moves to another node. They are not marked as retriable.
 MOVING = {KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.COORDINATOR_LOAD_IN_PROGRESS}
 
 
@@ -32,6 +32,16 @@ def repeated(call, *arguments):
                 raise
 
 
+def next_records(consumer):
+    events = consumer.consume(STEP, timeout=0.2)
+    if any(event.error() and event.error().code() in MOVING for event in events):
+        # librdkafka 2.16 never asks again for the offsets of a new assignment.
+        consumer.unsubscribe()
+        consumer.subscribe(["numbers"])
+        return []
+    return [event for event in events if not event.error()]
+
+
 def copy_numbers():
     group = {"group.id": "copier", "enable.auto.commit": False, "auto.offset.reset": "earliest"}
     consumer = Consumer(CLUSTER | group | {"heartbeat.interval.ms": 300, "session.timeout.ms": 6000})
@@ -40,7 +50,7 @@ def copy_numbers():
     repeated(producer.init_transactions)
     copied = set()
     while len(copied) < COUNT:
-        records = [record for record in consumer.consume(STEP, timeout=0.2) if not record.error()]
+        records = next_records(consumer)
         if not records:
             continue
         positions, member = consumer.position(consumer.assignment()), consumer.consumer_group_metadata()
