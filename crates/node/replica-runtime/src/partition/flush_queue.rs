@@ -111,6 +111,11 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
         });
     }
 
+    /// Returns whether a flush of `partition` is under way, or a thread may be about to request one.
+    pub(super) fn expects(&self, partition: &Arc<P>) -> bool {
+        !self.0.queue.lock().holders.is_empty() || state_of(partition).0.load(Ordering::Acquire) != IDLE
+    }
+
     /// Keeps the calling thread's [`FlushQueue::add`] from starting a flush, so that the partitions of a request get
     /// into one round. Other threads still start flushes: this one may hang in an append to another disk.
     pub(super) fn hold(&self) {

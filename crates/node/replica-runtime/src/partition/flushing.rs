@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use record::{Offset, Timestamp};
-use storage::{CloseError, Flush, Log};
+use storage::{CloseError, Flush};
 
 use super::Partition;
 use super::flush_queue::{FlushQueue, FlushSteps};
@@ -98,16 +98,16 @@ impl Partition {
     /// Requests a flush if the log has begun a new segment since the last one, so that recovery after a crash can skip
     /// the older segments: it skips only segments that are on disk.
     pub fn flush_rolled(self: &Arc<Self>) {
-        self.flush_if(Log::has_unflushed_roll);
+        if let Ok(true) = self.log.with(|log| log.has_unflushed_roll()) {
+            self.flush_queue.add(self);
+        }
     }
 
     /// Requests a flush of the log if `flush.messages` or `flush.ms` demand one at `now`.
     pub fn flush_if_due(self: &Arc<Self>, now: Timestamp) {
-        self.flush_if(|log| log.flush_due(now));
-    }
-
-    fn flush_if(self: &Arc<Self>, is_due: impl FnOnce(&Log) -> bool) {
-        if let Ok(true) = self.log.with(|log| is_due(log)) {
+        // Each append requests its own flush there. Another request would end its hold early, and cost many syncs.
+        let is_left_to_appends = || self.settings.load().log.flush_messages == 1 && self.flush_queue.expects(self);
+        if matches!(self.log.with(|log| log.flush_due(now)), Ok(true)) && !is_left_to_appends() {
             self.flush_queue.add(self);
         }
     }

@@ -70,6 +70,7 @@ fn a_hold_delays_only_the_flushes_that_its_own_thread_requests() {
     let mut hold = FlushHold::default();
     hold.include(&partition);
     let held = append(&partition, 1);
+    std::thread::scope(|scope| _ = scope.spawn(|| partition.flush_if_due(Timestamp(0))));
     assert!(partition.acknowledgement(&held).is_none());
     // The holder may hang in an append to another disk.
     let other = std::thread::scope(|scope| scope.spawn(|| append(&partition, 1)).join().unwrap());
