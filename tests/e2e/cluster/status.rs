@@ -1,13 +1,17 @@
 //! Tests of what `ottla cluster`, the metrics and `/ready` say about a cluster that is not well.
 
+use std::process::Command;
+
 use client::{BalanceGoal, BrokerId};
 use harness::tools::{output_of, run};
 use harness::{Broker, ottla_binary, serve, signal};
 use rustix::process::Signal;
 use serde_json::{Value, json};
+use wire::ApiKey;
 
 use super::{cluster_of, ended, shown, until};
 use crate::cli::{json_lines, ottla};
+use crate::client_library::proxy::{Fault, Faults, Proxy};
 use crate::client_library::{block_on, connect, finish_balance};
 use crate::operations::http::{address_in, get, scrape};
 use crate::replication::Nodes;
@@ -90,28 +94,28 @@ fn a_lost_quorum_is_reported_with_the_silent_nodes_and_the_age_of_the_metadata()
     until_check_passes(nodes.node(1));
 }
 
-/// Two voters freeze after they have told their status, for which node 4 makes the command wait.
+/// The command asks for the topics when it has the status of all nodes. A proxy keeps it waiting there, so that two
+/// voters can freeze after they have told their status.
 #[test(long)]
 fn a_quorum_that_is_lost_during_the_command_is_reported() {
-    let nodes = Nodes::start_with(4, &METRICS);
-    nodes.create("watched", &["--partitions", "4"]);
+    let nodes = Nodes::start(3);
+    nodes.create("watched", &["--partitions", "3"]);
     until_check_passes(nodes.node(1));
     let active = shown(nodes.node(1), &["cluster"])["controller"].as_i64().unwrap() as i32;
     let voters: Vec<_> = (1..=3).filter(|id| *id != active).map(|id| nodes.node(id)).collect();
-    let asked = |node| scrape(&http(node)).value("ottla_requests_total", &[("api", "DescribeCluster")]).unwrap();
-    let before: Vec<_> = voters.iter().map(|voter| asked(voter)).collect();
-    signal(nodes.node(4), Signal::STOP);
-    let (code, said) = std::thread::scope(|scope| {
-        let command = scope.spawn(|| ended(nodes.node(active), &["cluster", "--check"]));
-        for (voter, before) in voters.iter().zip(before) {
-            assert_eventually!(asked(voter) >= before + 2.0, "the command asks the voter again");
-        }
+    let (proxy, mut command) = (Proxy::bind(), Command::new(ottla_binary()));
+    command.args(["cluster", "--check", "--bootstrap", &proxy.address()]);
+    let faults = proxy.serve(nodes.node(active).bootstrap(), Faults::first(1, ApiKey::METADATA.0, Fault::Silent));
+    let ended = std::thread::scope(|scope| {
+        let command = scope.spawn(|| run(&mut command, b""));
+        assert_eventually!(!faults.lock().unwrap().done.is_empty(), "the command asks for the topics");
         voters.iter().for_each(|voter| signal(voter, Signal::STOP));
-        signal(nodes.node(4), Signal::CONT);
         command.join().unwrap()
     });
     voters.iter().for_each(|voter| signal(voter, Signal::CONT));
-    assert!(code == Some(1) && said.contains("no quorum"), "{said}");
+    let said = String::from_utf8(ended.stderr).unwrap();
+    assert!(ended.status.code() == Some(1) && said.contains("no quorum"), "{said}");
+    assert!(voters.iter().all(|voter| said.contains(voter.bootstrap())), "{said}");
 }
 
 /// The node serves no other request before it has found a controller.
