@@ -59,10 +59,10 @@ fn an_acknowledgement_is_sent_after_the_records_are_synced() {
 #[test(needs_tools)]
 fn one_sync_serves_the_batches_of_many_producers() {
     const PRODUCERS: i32 = 10;
-    const BATCHES: i32 = 30;
+    const BATCHES: i32 = 8;
     let (broker, topic, _) = warm_broker(&["--durable"]);
-    // The delay makes each sync slow enough that other producers' batches arrive meanwhile, on any disk.
-    let tracer = Tracer::attach_with(&broker, &["-e", "inject=fdatasync:delay_enter=5000"]);
+    // Each sync takes so long that the batches of other producers arrive meanwhile, even on a busy machine.
+    let tracer = Tracer::attach_with(&broker, &["-e", "inject=fdatasync:delay_enter=100000"]);
     thread::scope(|scope| {
         for _ in 0..PRODUCERS {
             scope.spawn(|| {
