@@ -3,8 +3,8 @@
 //!
 //! The Produce requests of one turn take these steps together:
 //! 1. [`decode`] decodes each request and checks its batches, before any lock is taken;
-//! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition, and
-//!    finishes the [`schema_checks`] that need the registry, or step 3 before them;
+//! 2. [`verify_transactions`] asks the coordinators of producers that begin a transaction in a partition. It also
+//!    finishes the [`schema_checks`]. These need the records, so a turn that has any takes step 3 first;
 //! 3. [`decompress`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
 //! 4. [`append`] writes once for each partition, however many requests have batches for it;
 //! 5. [`requests`] builds a response to each request;
