@@ -45,6 +45,8 @@ struct CachedCheckpointOffsets {
     offsets: Option<BTreeMap<String, Offset>>,
     /// `true` if the offsets in memory differ from those in the checkpoint file.
     changed: bool,
+    /// `true` if the checkpoint file may still have a log that was removed in memory.
+    has_forgotten: bool,
     /// `true` if there was a valid checkpoint file when this process read it first.
     was_found: bool,
 }
@@ -112,7 +114,8 @@ impl OffsetCheckpointFile {
         Ok(true)
     }
 
-    /// Removes the offsets of `logs` from memory and from the checkpoint file.
+    /// Removes the offsets of `logs` from memory and from the checkpoint file. Other changes alone cause no write,
+    /// because the file grows with the number of logs.
     pub(super) fn forget<'a>(
         &self,
         disk: &Disk,
@@ -125,12 +128,12 @@ impl OffsetCheckpointFile {
         for log in logs {
             offsets.remove(log);
         }
-        let has_forgotten = offsets.len() < before;
-        state.changed |= has_forgotten;
         // An earlier call may have removed logs and found no room to write the file.
-        if !state.changed {
+        state.has_forgotten |= offsets.len() < before;
+        if !state.has_forgotten {
             return Ok(());
         }
+        state.changed = true;
         // `store` locks `storing` before `offsets`.
         drop(state);
         self.store(disk, dir)
@@ -144,11 +147,14 @@ impl OffsetCheckpointFile {
         let text = encode(offsets);
         // Cleared before the write, so that a change during the write sets it again.
         state.changed = false;
+        let has_forgotten = std::mem::take(&mut state.has_forgotten);
         // Other threads note offsets under this lock, and must not wait for the syncs.
         drop(state);
         let stored = self.replace(disk, dir, &text);
         if stored.is_err() {
-            self.offsets.lock().changed = true;
+            let mut state = self.offsets.lock();
+            state.changed = true;
+            state.has_forgotten |= has_forgotten;
         }
         stored
     }

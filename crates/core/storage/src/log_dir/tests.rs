@@ -1,4 +1,5 @@
 use host::SimDisk;
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use record::Offset;
 
 use super::*;
@@ -105,6 +106,27 @@ fn only_changed_checkpoints_are_written() {
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
     assert_eq!(again.checkpoints().high_watermark("t-0").unwrap(), None);
     assert_eq!(again.checkpoints().log_start_offset("t-0").unwrap(), Offset(0));
+}
+
+/// The name of each new log is forgotten, and the files grow with the number of logs.
+#[test]
+fn forgetting_writes_a_checkpoint_only_while_a_removal_is_not_on_disk() {
+    let sim = SimDisk::new();
+    let disk = Disk::sim(sim.clone());
+    disk.create_dir_all(Path::new("/data")).unwrap();
+    let dir = LogDir::new(disk, PathBuf::from("/data"));
+    let stored = || dir.disk().read(&dir.path().join(HIGH_WATERMARKS)).unwrap();
+    dir.checkpoints().note_high_watermark("t-0", Offset(9)).unwrap();
+    dir.checkpoints().write_checkpoints().unwrap();
+    dir.checkpoints().note_high_watermark("t-0", Offset(10)).unwrap();
+    dir.checkpoints().forget(["new-0"]).unwrap();
+    assert_eq!(stored(), b"0\n1\nt 0 9\n");
+
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
+    dir.checkpoints().forget_deleted(["t-0"]).unwrap();
+    assert_eq!(stored(), b"0\n1\nt 0 9\n");
+    dir.checkpoints().forget(["t-0"]).unwrap();
+    assert_eq!(stored(), b"0\n0\n");
 }
 
 #[test]
