@@ -116,3 +116,19 @@ fn deleted_records_stay_deleted_under_the_next_leader() {
     let line = format!(r#"from=0 before=60 reason="the leader, broker {old}, has deleted them""#);
     assert!(nodes.node(new).stderr().contains(&line), "{}", nodes.node(new).stderr());
 }
+
+#[test]
+fn deleted_records_stay_deleted_under_a_follower_that_has_crashed() {
+    let mut nodes = Nodes::start(3);
+    let topic = nodes.create("deleted", &["--partitions", "1"]);
+    nodes.until_in_sync(&topic);
+    nodes.ottla(&["produce", &topic], "deleted\nkept\n");
+    nodes.ottla(&["topic", "delete-records", &topic, "--partition", "0", "--before", "1", "--yes"], "");
+    let old = nodes.partitions(&topic)[0].leader;
+    // The followers first, so that they do nothing in response to the leader's death.
+    nodes.others(old).into_iter().chain([old]).for_each(|id| nodes.node_mut(id).kill());
+    nodes.start_together(Some(old));
+    let new = nodes.until_led_by_another(&topic, 0, old);
+    Connection::open(nodes.node(new)).await_leader(&topic, 0);
+    assert_eq!(nodes.ottla(&["consume", &topic], ""), "kept\n");
+}

@@ -19,7 +19,7 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch};
 use super::followed_partition::{FollowedPartition, PartitionKey};
 use super::requests::{FetchSizeLimits, LOG_END, LOG_START, fetch_request, offsets_in, offsets_request};
-use crate::partition::FlushHold;
+use crate::partition::{FlushHold, Partition};
 use crate::view::View;
 
 /// A connection to one leader, and the partitions that are copied over it.
@@ -200,7 +200,7 @@ pub fn apply(
         return Err(FetchFailure::new(FetchFailureSource::Leader, format_args!("it responds {code}")));
     }
     let (mut out_of_range, now) = (Vec::new(), appender.clock().monotonic());
-    let mut hold = FlushHold::default();
+    let (mut hold, mut trimmed) = (FlushHold::default(), Vec::new());
     for topic in &response.responses {
         for data in &topic.partitions {
             let key = (topic.topic_id, PartitionIndex(data.partition_index));
@@ -213,11 +213,30 @@ pub fn apply(
             if outcome == FetchOutcome::OutOfRange {
                 out_of_range.push(followed.clone());
             }
+            if matches!(content, LeaderResponse::Records(_, leader) if leader.log_start > fetched.log_start) {
+                trimmed.extend(followed.partition());
+            }
             states.count_for_pace(&key, content, appender);
             states.note(key, outcome, appender, now);
         }
     }
+    // The flushes of the new records need not wait for the checkpoints.
+    drop(hold);
+    store_log_starts(&trimmed);
     Ok(out_of_range)
+}
+
+/// Makes the log start offsets of `partitions` durable, with one checkpoint for each log directory. The next fetch
+/// reports them, and the leader then tells its client that the records are deleted for good.
+fn store_log_starts(partitions: &[Arc<Partition>]) {
+    let dirs: BTreeMap<_, _> = partitions.iter().map(|partition| (partition.dir().path(), partition.dir())).collect();
+    for (path, dir) in dirs {
+        // The fetches continue, because deletions must work on a full disk. Other errors fail the directory.
+        if let Err(error) = dir.checkpoints().write_checkpoints() {
+            tracing::warn!(dir = %path.display(), %error,
+                "the checkpoints could not be written; after a crash, this replica may have deleted records again");
+        }
+    }
 }
 
 /// The offsets in a response of the leader, or its errors, by partition.
