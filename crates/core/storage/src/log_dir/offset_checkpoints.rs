@@ -43,12 +43,25 @@ pub(super) struct OffsetCheckpointFile {
 struct CachedCheckpointOffsets {
     /// The offsets in the checkpoint, by the names of the logs; `None` until the file was read.
     offsets: Option<BTreeMap<String, Offset>>,
-    /// `true` if the offsets in memory differ from those in the checkpoint file.
-    changed: bool,
-    /// `true` if the checkpoint file may still have a log that was removed in memory.
-    has_forgotten: bool,
+    unwritten: Unwritten,
     /// `true` if there was a valid checkpoint file when this process read it first.
     was_found: bool,
+}
+
+/// The changes in memory that a checkpoint file lacks, from the least to the most urgent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Unwritten {
+    #[default]
+    Nothing,
+    Offsets,
+    /// The file may still have a log that was removed in memory.
+    Removals,
+}
+
+impl Unwritten {
+    fn add(&mut self, change: Unwritten) {
+        *self = change.max(*self);
+    }
 }
 
 impl OffsetCheckpointFile {
@@ -87,7 +100,7 @@ impl OffsetCheckpointFile {
             Some(noted) => *noted = offset,
             None => _ = offsets.insert(log.to_owned(), offset),
         }
-        state.changed = true;
+        state.unwritten.add(Unwritten::Offsets);
         Ok(())
     }
 
@@ -100,7 +113,7 @@ impl OffsetCheckpointFile {
             return Ok(());
         }
         offsets.insert(log.to_owned(), offset);
-        state.changed = true;
+        state.unwritten.add(Unwritten::Offsets);
         Ok(())
     }
 
@@ -110,7 +123,7 @@ impl OffsetCheckpointFile {
         let higher = self.loaded(disk, dir, &mut state)?.get_mut(log).filter(|noted| **noted > offset);
         let Some(noted) = higher else { return Ok(false) };
         *noted = offset;
-        state.changed = true;
+        state.unwritten.add(Unwritten::Offsets);
         Ok(true)
     }
 
@@ -128,12 +141,13 @@ impl OffsetCheckpointFile {
         for log in logs {
             offsets.remove(log);
         }
+        if offsets.len() < before {
+            state.unwritten.add(Unwritten::Removals);
+        }
         // An earlier call may have removed logs and found no room to write the file.
-        state.has_forgotten |= offsets.len() < before;
-        if !state.has_forgotten {
+        if state.unwritten != Unwritten::Removals {
             return Ok(());
         }
-        state.changed = true;
         // `store` locks `storing` before `offsets`.
         drop(state);
         self.store(disk, dir)
@@ -143,27 +157,24 @@ impl OffsetCheckpointFile {
     pub(super) fn store(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
         let _storing = self.storing.lock();
         let mut state = self.offsets.lock();
-        let Some(offsets) = state.offsets.as_ref().filter(|_| state.changed) else { return Ok(()) };
+        let Some(offsets) = state.offsets.as_ref().filter(|_| state.unwritten != Unwritten::Nothing) else {
+            return Ok(());
+        };
         let text = encode(offsets);
         // Cleared before the write, so that a change during the write sets it again.
-        state.changed = false;
-        let has_forgotten = std::mem::take(&mut state.has_forgotten);
+        let unwritten = std::mem::take(&mut state.unwritten);
         // Other threads note offsets under this lock, and must not wait for the syncs.
         drop(state);
-        let stored = self.replace(disk, dir, &text);
-        if stored.is_err() {
-            let mut state = self.offsets.lock();
-            state.changed = true;
-            state.has_forgotten |= has_forgotten;
-        }
-        stored
+        self.replace(disk, dir, &text).inspect_err(|_| self.offsets.lock().unwritten.add(unwritten))
     }
 
     /// Replaces the checkpoint file if the offsets have changed, or if there was no valid file.
     pub(super) fn ensure(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
         let mut state = self.offsets.lock();
         self.loaded(disk, dir, &mut state)?;
-        state.changed |= !state.was_found;
+        if !state.was_found {
+            state.unwritten.add(Unwritten::Offsets);
+        }
         drop(state);
         self.store(disk, dir)
     }

@@ -5,7 +5,11 @@ use record::Offset;
 use super::*;
 
 fn dir() -> LogDir {
-    let disk = Disk::sim(SimDisk::new());
+    dir_on(&SimDisk::new())
+}
+
+fn dir_on(sim: &SimDisk) -> LogDir {
+    let disk = Disk::sim(sim.clone());
     disk.create_dir_all(Path::new("/data")).unwrap();
     LogDir::new(disk, PathBuf::from("/data"))
 }
@@ -112,9 +116,7 @@ fn only_changed_checkpoints_are_written() {
 #[test]
 fn forgetting_writes_a_checkpoint_only_while_a_removal_is_not_on_disk() {
     let sim = SimDisk::new();
-    let disk = Disk::sim(sim.clone());
-    disk.create_dir_all(Path::new("/data")).unwrap();
-    let dir = LogDir::new(disk, PathBuf::from("/data"));
+    let dir = dir_on(&sim);
     let stored = || dir.disk().read(&dir.path().join(HIGH_WATERMARKS)).unwrap();
     dir.checkpoints().note_high_watermark("t-0", Offset(9)).unwrap();
     dir.checkpoints().write_checkpoints().unwrap();
@@ -155,14 +157,11 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
 
 #[test]
 fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
-    use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
     for kind in
         [DiskOperationKind::Open, DiskOperationKind::Write, DiskOperationKind::SetLen, DiskOperationKind::Rename]
     {
         let sim = SimDisk::new();
-        let disk = Disk::sim(sim.clone());
-        disk.create_dir_all(Path::new("/data")).unwrap();
-        let dir = LogDir::new(disk, PathBuf::from("/data"));
+        let dir = dir_on(&sim);
         dir.checkpoints().note_recovery_point("t-0", Offset(1)).unwrap();
         dir.checkpoints().write_checkpoints().unwrap();
         dir.checkpoints().note_recovery_point("t-0", Offset(2)).unwrap();
