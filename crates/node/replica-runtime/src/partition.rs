@@ -281,17 +281,19 @@ impl Partition {
         self.settings.load().topic.takes_dead_letters
     }
 
-    /// Returns the topic's validation of schema ids in keys, and in values; `None` if both are off.
-    pub fn schema_validation(&self) -> Option<[config::SchemaValidation; 2]> {
-        Some(self.settings.load().topic.schema_validation).filter(|sides| sides.iter().any(|side| side.is_on))
+    /// Returns the topic's rules for a batch that the broker itself writes at `now`, such as the largest size and the
+    /// allowed timestamps.
+    pub fn rules(&self, now: Timestamp) -> ProduceRules {
+        // Only the records of clients need schema ids.
+        ProduceRules { schema_ids_required: [false; 2], ..self.rules_for_clients(now).0 }
     }
 
-    /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed
-    /// timestamps.
-    pub fn rules(&self, now: Timestamp) -> ProduceRules {
+    /// Returns the topic's rules for a batch that a client produces at `now`, and its validation of schema ids in keys
+    /// and in values, unless both are off.
+    pub fn rules_for_clients(&self, now: Timestamp) -> (ProduceRules, Option<[config::SchemaValidation; 2]>) {
         let settings = self.settings.load();
         let topic = &settings.topic;
-        ProduceRules {
+        let rules = ProduceRules {
             max_message_bytes: topic.max_message_bytes,
             max_decompressed_record_bytes: topic.max_decompressed_record_bytes,
             max_segment_bytes: topic.segment_bytes,
@@ -301,10 +303,10 @@ impl Partition {
             timestamp_type: topic.timestamp_type,
             encoding: topic.encoding(),
             keys_required: topic.cleanup.compacts,
-            // Only the records of clients need them.
-            schema_ids_required: [false; 2],
+            schema_ids_required: topic.schema_validation.map(|side| side.is_on),
             headers_are_valid: true,
-        }
+        };
+        (rules, Some(topic.schema_validation).filter(|sides| sides.iter().any(|side| side.is_on)))
     }
 
     /// Appends `batches` in order, with one write, and adds the outcome of each to `outcomes`. Requests a flush where

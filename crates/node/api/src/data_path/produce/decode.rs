@@ -107,12 +107,8 @@ fn gather<'f>(
     // Before the append, so that NOT_ENOUGH_REPLICAS means that nothing was written.
     fields.required_acks.check(partition, context.view.image(), context.node)?;
     let records = data.records.as_ref().and_then(wire::Records::bytes).unwrap_or_default();
-    let validation = partition.schema_validation();
-    let rules = ProduceRules {
-        headers_are_valid: context.has_valid_headers,
-        schema_ids_required: validation.map_or([false; 2], |sides| sides.map(|side| side.is_on)),
-        ..partition.rules(context.now)
-    };
+    let (rules, validation) = partition.rules_for_clients(context.now);
+    let rules = ProduceRules { headers_are_valid: context.has_valid_headers, ..rules };
     let batch = record::validate(records, &rules)
         .map_err(|invalid| BatchError::invalid(&invalid, records, &rules, &mut appends.faults, partition))?;
     fields.check_attributes(batch.header().attributes)?;
