@@ -88,11 +88,13 @@ def prepare_volume(pod: Object, volume: Object, directory: Path) -> Path:
 def project(pod: Object, origin: tuple[str, str], source: Object, directory: Path, group: int | None) -> None:
     """Writes files as the kubelet does: each is a link through `..data`, and an update replaces only that link."""
     paths = {item["key"]: item["path"] for item in source.get("items", [])}
-    values = contents(pod, *origin, list(paths))
+    kind, name = origin
+    is_left_out = source.get("optional") and not api.call("GET", api.path_of(kind, pod, name))
+    values = {} if is_left_out else contents(pod, kind, name, list(paths))
     version = directory / f"..{hashlib.sha256(repr(values).encode()).hexdigest()[:16]}"
     if not version.exists():
         version.mkdir()
-        for key in paths or values:
+        for key in values.keys() & (paths or values):
             file = version / paths.get(key, key)
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(values[key])

@@ -115,7 +115,7 @@ def only_the_users_of_a_bucket_get_access() -> None:
         ("tier", "StatefulSet", "--set=ottla.tier.url=s3://bucket/prefix"),
         ("backup", "CronJob", "- backup - s3://bucket/prefix"),
     ]:
-        values = RARE | {"tier": None, "backup": {"claim": "backups"}} | {key: {"url": "s3://bucket/prefix"}}
+        values = RARE | {"tier": {}, "backup": {"claim": "backups"}} | {key: {"url": "s3://bucket/prefix"}}
         rendered = machine.run("helm", "template", CHART, "--values=-", stdin=json.dumps(values))
         objects = [" ".join(text.split()) for text in rendered.split("\n---\n")]
         [user] = [text for text in objects if f"kind: {kind} " in text]
