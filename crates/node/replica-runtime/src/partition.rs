@@ -281,15 +281,14 @@ impl Partition {
         self.settings.load().topic.takes_dead_letters
     }
 
-    /// Returns the topic's rules for a batch that the broker itself writes at `now`, such as the largest size and the
-    /// allowed timestamps.
+    /// Returns the [`ProduceRules`] for a batch that the broker itself writes to this partition at `now`.
     pub fn rules(&self, now: Timestamp) -> ProduceRules {
         // Only the records of clients need schema ids.
         ProduceRules { schema_ids_required: [false; 2], ..self.rules_for_clients(now).0 }
     }
 
-    /// Returns the topic's rules for a batch that a client produces at `now`, and its validation of schema ids in keys
-    /// and in values, unless both are off.
+    /// Returns the [`ProduceRules`] for a batch that a client produces to this partition at `now`.
+    /// Also returns the topic's [`config::SchemaValidation`] for keys and for values; `None` if both are off.
     pub fn rules_for_clients(&self, now: Timestamp) -> (ProduceRules, Option<[config::SchemaValidation; 2]>) {
         let settings = self.settings.load();
         let topic = &settings.topic;

@@ -234,7 +234,7 @@ fn store_log_starts(partitions: &[Arc<Partition>]) {
         // The fetches continue, because deletions must work on a full disk. Other errors fail the directory.
         if let Err(error) = dir.checkpoints().write_checkpoints() {
             tracing::warn!(dir = %path.display(), %error,
-                "the checkpoints could not be written; after a crash, this replica may have deleted records again");
+                "the checkpoints could not be written; after a crash, deleted records may be readable here again");
         }
     }
 }
