@@ -45,8 +45,11 @@ pub const OLDEST_OTTLA_LEVEL: i16 = 9;
 /// The level of [`OTTLA_FEATURE`] from which a node knows the messages and the metadata that 0.41.0 has added.
 pub const SAFE_DEFAULTS: i16 = 10;
 
+/// The level of [`OTTLA_FEATURE`] from which a node knows the messages and the metadata that 0.42.0 has added.
+pub const LEVEL_0_42: i16 = 11;
+
 /// The level of [`OTTLA_FEATURE`] that the nodes of this version have.
-pub const LATEST_LEVEL: i16 = SAFE_DEFAULTS;
+pub const LATEST_LEVEL: i16 = LEVEL_0_42;
 
 /// The feature by which a broker announces that its settings have `ottla.tier.url`. It is never finalized.
 pub const HAS_STORE: &str = "ottla.has.store";
