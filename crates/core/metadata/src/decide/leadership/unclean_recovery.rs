@@ -218,8 +218,12 @@ impl<'a> ReplicaLogComparison<'a> {
         // Consumers stop at damage. A follower mends its own by a new copy, so a whole log leads if it has the
         // committed records. A high watermark from an old checkpoint doesn't prove that.
         let can_replace = |log: &ReplicaLog| {
-            let had_them =
-                if is_clean { is_complete(log) } else { self.had_all_records(log.broker) && log.end >= longest.end };
+            let had_them = if is_clean {
+                is_complete(log)
+            } else {
+                // Logs that end in the same epoch at the same offset have the same records.
+                log.rank() == longest.rank() || self.had_all_records(log.broker) && log.end >= longest.end
+            };
             longest.is_damaged && !log.is_damaged && had_them && log.end >= longest.high_watermark
         };
         let leader = self.best(can_replace).unwrap_or(longest);

@@ -111,6 +111,8 @@ fn the_best_log_leads_once_no_absent_one_can_be_better() {
         ("last 0", ["e1@0 e3@9 end 10 hw 10", "e1@0 end 20 hw 20", NEW_DISK], "isr 0 leader 0 recovers"),
         // A damaged log leads only if no whole one has its committed records.
         ("last 0,1", ["e1@0 end 10 hw 10 damaged", SHORT_DOUBTFUL, SHORT], "isr 1 leader 1 recovers"),
+        ("last 0", ["e1@0 end 10 hw 10 damaged", SHORT_DOUBTFUL, NEW_DISK], "isr 1 leader 1 recovers"),
+        ("last 0", ["e1@0 e2@5 end 10 hw 5 damaged", SHORT_DOUBTFUL, NEW_DISK], "isr 0 leader 0 recovers"),
         ("last 0,1", ["e1@0 end 11 hw 10 damaged", SHORT_DOUBTFUL, SHORT], "isr 0 leader 0 recovers"),
         ("last 0,1", ["e1@0 end 11 hw 10 damaged intact", SHORT, "down"], "isr 1 leader 1 last 0"),
         ("last 0,1", ["e1@0 end 11 hw 11 damaged intact", SHORT, SHORT], "isr 0 leader 0"),
