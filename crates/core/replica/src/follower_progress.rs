@@ -7,6 +7,11 @@ use storage::LogPosition;
 
 use crate::compaction_gaps::DELETIONS_WAIT;
 
+/// The pause before a follower is proposed for the ISR again after its second refusal in a row. It doubles with each
+/// further one, because each refusal costs a record in the metadata log.
+const REFUSAL_PAUSE: Duration = Duration::from_millis(250);
+const REFUSAL_PAUSE_MAX: Duration = Duration::from_secs(8);
+
 /// A follower's fetch, after the leader has read its log for the response. It acknowledges all records before its
 /// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,8 +88,8 @@ pub(crate) struct Follower {
     is_idle: bool,
     /// `true` if the follower has not caught up for `replica.lag.time.max.ms`.
     pub(crate) is_late: bool,
-    /// `true` if the controller has removed or refused the follower, and it has not fetched since. Its broker may
-    /// be dead or cut off, whatever the follower had before.
+    /// `true` if the controller has removed or refused the follower, and it has not fetched since, or only during the
+    /// pause after a refusal. Its broker may be dead or cut off, whatever the follower had before.
     pub(crate) awaits_fetch: bool,
     /// `true` if the follower's latest fetch had more records than the one before, and is not older than
     /// `replica.lag.time.max.ms`.
@@ -96,8 +101,10 @@ pub(crate) struct Follower {
     fetch_offset: Option<Offset>,
     /// The broker epoch in which the follower may not become in sync, according to the cluster metadata.
     barred_epoch: Option<i64>,
-    /// The number of times that the controller has refused to take the follower into the ISR.
+    /// The number of times in a row that the controller has refused to take the follower into the ISR.
     pub(crate) refusals: u32,
+    /// The time at which the follower has last been about to join the ISR.
+    joined_at: Duration,
 }
 
 impl Follower {
@@ -119,6 +126,7 @@ impl Follower {
             fetch_offset: None,
             barred_epoch: None,
             refusals: 0,
+            joined_at: Duration::ZERO,
         }
     }
 
@@ -160,7 +168,10 @@ impl Follower {
         }
         self.caught_up_at = self.caught_up_at.max(caught_up_at);
         self.is_idle = false;
-        self.awaits_fetch = false;
+        if !is_same_process {
+            self.refusals = 0;
+        }
+        self.awaits_fetch &= now < self.joined_at + self.pause_after_refusals();
         self.is_advancing = !is_same_process || self.end.is_none_or(|noted| end > noted.offset);
         self.latest_fetch = Some((now, fetch.leader_end));
         self.broker_epoch = fetch.broker_epoch;
@@ -220,6 +231,21 @@ impl Follower {
     pub(crate) fn joins(&mut self, now: Duration) {
         self.caught_up_at = self.caught_up_at.max(Some(now));
         self.is_late = false;
+        self.joined_at = now;
+    }
+
+    /// Notes that the controller has refused to take the follower into the ISR.
+    pub(crate) fn refused(&mut self) {
+        self.refusals = self.refusals.saturating_add(1);
+        self.awaits_fetch = true;
+    }
+
+    fn pause_after_refusals(&self) -> Duration {
+        match self.refusals.checked_sub(2) {
+            Some(doublings) => REFUSAL_PAUSE.saturating_mul(2_u32.saturating_pow(doublings)).min(REFUSAL_PAUSE_MAX),
+            // One refusal is usual: the leader learns of a fenced follower later than the controller.
+            None => Duration::ZERO,
+        }
     }
 
     /// Returns the progress of the follower for people and metrics.

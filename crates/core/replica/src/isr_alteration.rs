@@ -23,8 +23,8 @@ pub enum IsrAlterationOutcome {
         /// The partition epoch after the change.
         partition_epoch: i32,
     },
-    /// The controller has not changed the set and never will because of this request: INELIGIBLE_REPLICA,
-    /// INVALID_REQUEST or OPERATION_NOT_ATTEMPTED.
+    /// The controller has refused this copy of the request: INELIGIBLE_REPLICA, INVALID_REQUEST or
+    /// OPERATION_NOT_ATTEMPTED. It may still accept another copy that arrives later.
     NotApplied,
     /// The request came too late or too early, such as INVALID_UPDATE_VERSION. The cluster metadata will contain the
     /// result.

@@ -34,6 +34,9 @@ pub struct Leader {
     high_watermark: LogPosition,
     followers: Vec<Follower>,
     request: Option<PendingIsrAlteration>,
+    /// A request that the controller has refused. Another copy of it may still arrive and pass, until the partition
+    /// epoch rises.
+    refused_request: Option<IsrAlteration>,
     resignation: LeaderResignation,
 }
 
@@ -69,8 +72,16 @@ impl Leader {
         invariant!(high_watermark.offset <= end.offset, "a new leader has all records that it takes for committed");
         let followers = term.replicas.iter().filter(|id| **id != own);
         let followers = followers.map(|id| Follower::new(*id, term.isr.contains(id).then_some(now))).collect();
-        let (epoch_start, resignation) = (end.offset, LeaderResignation::Unneeded);
-        Leader { own, term, epoch_start, high_watermark, followers, request: None, resignation }
+        Leader {
+            own,
+            term,
+            epoch_start: end.offset,
+            high_watermark,
+            followers,
+            request: None,
+            refused_request: None,
+            resignation: LeaderResignation::Unneeded,
+        }
     }
 
     /// Returns the leader epoch in which this leader was elected.
@@ -87,6 +98,7 @@ impl Leader {
         // metadata say nothing about a request that is in flight.
         if term.partition_epoch > self.term.partition_epoch {
             self.request = None;
+            self.refused_request = None;
         }
         self.followers.retain(|follower| term.replicas.contains(&follower.id));
         for id in term.replicas.iter().filter(|id| **id != self.own) {
@@ -130,7 +142,7 @@ impl Leader {
     /// `min.insync.replicas`.
     ///
     /// Records are committed when all replicas have them that are in sync, or will be if the controller accepts the
-    /// requested change. The high watermark also waits for followers that have caught up and are about to join: under
+    /// requested change, or a late copy of a refused one. The high watermark also waits for followers that have caught up and are about to join: under
     /// load they would never reach it otherwise. It doesn't move while fewer than `min_in_sync` replicas are in sync
     /// (KIP-966).
     pub fn high_watermark(&mut self, own_end: LogPosition, min_in_sync: usize) -> LogPosition {
@@ -155,6 +167,7 @@ impl Leader {
         self.term.isr.contains(&follower.id)
             // The controller may have accepted the request already, and may then elect this follower (KIP-497).
             || self.request.as_ref().is_some_and(|request| request.alteration.contains(follower.id))
+            || self.refused_request.as_ref().is_some_and(|request| request.contains(follower.id))
             || !follower.is_late && follower.may_join()
     }
 
@@ -182,7 +195,9 @@ impl Leader {
 
     /// Notes that the result of a request that is in flight will not reach this leader, so it is sent again.
     pub fn repeat_request(&mut self) {
-        self.request.iter_mut().for_each(|request| request.is_sent = false);
+        if let Some(request) = &mut self.request {
+            request.is_sent = false;
+        }
     }
 
     /// Notes whether the disk of this leader is full. While it is, another replica should lead.
@@ -224,6 +239,33 @@ impl Leader {
             let is_sent = std::mem::replace(&mut request.is_sent, true);
             return (!is_sent).then(|| request.alteration.clone());
         }
+        let alteration = match self.refused_request {
+            Some(_) => self.alteration_to_raise_epoch(),
+            None => self.wanted_alteration(own_end, may_join, now)?,
+        };
+        self.request = Some(PendingIsrAlteration { alteration: alteration.clone(), is_sent: true });
+        Some(alteration)
+    }
+
+    /// Returns a request for the present ISR, which only raises the partition epoch and so outdates all earlier ones.
+    ///
+    /// The members are in another order, because the controllers of Apache Kafka and of 0.41.0 store nothing for the
+    /// same list. They need no broker epochs: a member that has restarted has changed the partition epoch.
+    fn alteration_to_raise_epoch(&self) -> IsrAlteration {
+        IsrAlteration {
+            leader_epoch: self.term.leader_epoch,
+            partition_epoch: self.term.partition_epoch,
+            isr: self.term.isr.iter().rev().map(|id| (*id, -1)).collect(),
+        }
+    }
+
+    /// Returns the change of the ISR that the state of the replicas calls for; `None` if the ISR is right.
+    fn wanted_alteration(
+        &mut self,
+        own_end: Offset,
+        may_join: &dyn Fn(BrokerId) -> Option<i64>,
+        now: Duration,
+    ) -> Option<IsrAlteration> {
         // Late followers leave before others join, because they hold back the high watermark.
         let isr = self.successors(own_end).or_else(|| self.without_late()).or_else(|| self.with_isr_candidate(now))?;
         let epoch_of = |id| match self.followers.iter().find(|follower| follower.id == id) {
@@ -244,7 +286,6 @@ impl Leader {
             alteration.isr.iter().filter(|(id, _)| !self.term.isr.contains(id)).count() <= 1,
             "followers join one at a time: {alteration:?}"
         );
-        self.request = Some(PendingIsrAlteration { alteration: alteration.clone(), is_sent: true });
         Some(alteration)
     }
 
@@ -255,6 +296,9 @@ impl Leader {
             // The metadata may have overtaken the response, and an older set must not replace a newer one.
             IsrAlterationOutcome::Accepted { isr, partition_epoch } if partition_epoch >= self.term.partition_epoch => {
                 self.request = None;
+                // The partition epoch has risen, unless the ISR has one member and the controller can't raise it for
+                // that. Counting on would then stop the high watermark until the follower returns.
+                self.refused_request = None;
                 self.replace_in_sync(&isr);
                 // The controller may have ended the reassignment with this change, and counts all replicas then.
                 if self.term.adding.iter().all(|id| isr.contains(id)) {
@@ -262,22 +306,31 @@ impl Leader {
                 }
                 self.term = PartitionState { partition_epoch, isr, ..self.term.clone() };
             }
-            IsrAlterationOutcome::NotApplied => {
-                if !alteration.contains(self.own) {
-                    self.resignation = LeaderResignation::Refused;
-                }
-                for follower in &mut self.followers {
-                    if alteration.contains(follower.id) && !self.term.isr.contains(&follower.id) {
-                        follower.refusals += 1;
-                        follower.awaits_fetch = true;
-                    }
-                }
-                self.request = None;
-            }
+            IsrAlterationOutcome::NotApplied => self.refused(alteration),
             // An earlier copy of the request may have been applied. Its replicas count until the metadata tell the
             // result.
             IsrAlterationOutcome::Accepted { .. } | IsrAlterationOutcome::Unknown => {}
             IsrAlterationOutcome::Retry => request.is_sent = false,
+        }
+    }
+
+    /// Notes that the controller has refused `alteration`. That holds only for the present, and raises no epoch.
+    fn refused(&mut self, alteration: &IsrAlteration) {
+        self.request = None;
+
+        let resigns = !alteration.contains(self.own);
+        if resigns {
+            self.resignation = LeaderResignation::Refused;
+        }
+        let mut followers = self.followers.iter_mut();
+        let joining =
+            followers.find(|follower| alteration.contains(follower.id) && !self.term.isr.contains(&follower.id));
+        // A request that only removes followers does no harm if it passes later.
+        if resigns || joining.is_some() {
+            self.refused_request = Some(alteration.clone());
+        }
+        if let Some(follower) = joining {
+            follower.refused();
         }
     }
 
@@ -299,7 +352,12 @@ impl Leader {
     /// Notes that now the replicas in `isr` are in sync. Those that leave hold nothing back until they have caught
     /// up again, and don't return without a new fetch.
     fn replace_in_sync(&mut self, isr: &[BrokerId]) {
+        let has_shrunk = isr.len() < self.term.isr.len();
         for follower in &mut self.followers {
+            // The controller takes a follower with a slow disk as soon as the partition needs it.
+            if has_shrunk || isr.contains(&follower.id) {
+                follower.refusals = 0;
+            }
             if self.term.isr.contains(&follower.id) && !isr.contains(&follower.id) {
                 (follower.is_late, follower.awaits_fetch) = (true, true);
             }
@@ -330,7 +388,7 @@ impl Leader {
     fn with_isr_candidate(&mut self, now: Duration) -> Option<Vec<BrokerId>> {
         let id = self.isr_candidate()?;
         // The follower gets the full time to lag from now on, or it could be removed as soon as it has joined.
-        self.followers.iter_mut().filter(|follower| follower.id == id).for_each(|follower| follower.joins(now));
+        self.followers.iter_mut().find(|follower| follower.id == id)?.joins(now);
         Some(self.term.isr.iter().copied().chain([id]).collect())
     }
 

@@ -102,7 +102,7 @@ fn the_high_watermark_waits_for_the_larger_of_both_sets_until_the_controller_has
     assert_eq!(wanted(&mut leader, 30, at(50)), None);
     assert_eq!(wanted(&mut leader, 30, at(90)), None);
     assert_eq!(leader.high_watermark(position(30), 2), position(20));
-    leader.altered(&joining, NotApplied);
+    refuse(&mut leader, &joining, at(90));
     assert_eq!(leader.high_watermark(position(30), 2), position(30));
 
     leader.fetched(&fetch(2, 30, 30), at(90)).unwrap();
@@ -227,10 +227,90 @@ fn a_follower_that_the_controller_removes_or_refuses_counts_again_after_its_next
     assert_eq!(wanted(&mut leader, 40, at(2)), None, "although it has all records");
     leader.fetched(&fetch(3, 40, 40), at(3)).unwrap();
     let joining = leader.alteration(Offset(40), &all_may_join, MAX_LAG, at(3)).unwrap();
-    leader.altered(&joining, NotApplied);
+    refuse(&mut leader, &joining, at(3));
     assert_eq!(wanted(&mut leader, 40, at(3)), None);
     leader.fetched(&fetch(2, 50, 50), at(4)).unwrap();
     assert_eq!(leader.high_watermark(position(50), 2), position(50));
+}
+
+/// Returns a leader with the ISR `isr` whose request to take in broker 3 was refused.
+fn leader_with_refused_request(isr: &[i32]) -> Leader {
+    let mut leader = leader(isr);
+    for follower in isr[1..].iter().chain(&[3]) {
+        leader.fetched(&fetch(*follower, 20, 20), at(1)).unwrap();
+    }
+    let joining = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(1)).unwrap();
+    assert!(joining.contains(BrokerId(3)));
+    leader.altered(&joining, NotApplied);
+    leader
+}
+
+/// Has the controller refuse `request`, and then raise the partition epoch as the leader asks it to.
+fn refuse(leader: &mut Leader, request: &IsrAlteration, now: Duration) {
+    leader.altered(request, NotApplied);
+    let raising = leader.alteration(Offset(20), &all_may_join, MAX_LAG, now).unwrap();
+    let isr: Vec<_> = leader.in_sync().iter().rev().copied().collect();
+    assert!(raising.isr.iter().map(|(id, _)| id).eq(&isr));
+    leader.altered(&raising, Accepted { isr, partition_epoch: raising.partition_epoch + 1 });
+}
+
+#[test]
+fn a_follower_that_stays_refused_is_proposed_ever_more_seldom() {
+    let mut leader = leader(&[1]);
+    let mut proposed_at = Vec::new();
+    for now in (0..=32_000).step_by(250).map(Duration::from_millis) {
+        leader.fetched(&fetch(3, 20, 20), now).unwrap();
+        if let Some(joining) = leader.alteration(Offset(20), &all_may_join, MAX_LAG, now) {
+            proposed_at.push(now.as_millis());
+            refuse(&mut leader, &joining, now);
+        }
+    }
+    assert_eq!(proposed_at, [0, 250, 500, 1000, 2000, 4000, 8000, 16_000, 24_000, 32_000]);
+
+    leader.fetched(&FollowerFetch { broker_epoch: 200, ..fetch(3, 20, 20) }, at(33)).unwrap();
+    assert!(!leader.awaits_fetch(BrokerId(3)), "a new process begins without a pause");
+}
+
+#[test]
+fn a_refused_follower_counts_until_no_late_copy_of_the_request_can_pass() {
+    let mut leader = leader_with_refused_request(&[1, 2]);
+    leader.fetched(&fetch(2, 30, 30), at(2)).unwrap();
+    assert_eq!(leader.high_watermark(position(30), 2), position(20));
+
+    for outcome in [Retry, NotApplied, NotApplied] {
+        let raising = leader.alteration(Offset(30), &all_may_join, MAX_LAG, at(2)).unwrap();
+        assert_eq!((raising.partition_epoch, &raising.isr[..]), (7, &[(BrokerId(2), -1), (BrokerId(1), -1)][..]));
+        leader.altered(&raising, outcome);
+        assert_eq!(leader.high_watermark(position(30), 2), position(20));
+    }
+
+    let raising = leader.alteration(Offset(30), &all_may_join, MAX_LAG, at(2)).unwrap();
+    leader.altered(&raising, Accepted { isr: ids(&[2, 1]), partition_epoch: 8 });
+    assert_eq!(leader.high_watermark(position(30), 2), position(30));
+    assert_eq!(wanted(&mut leader, 30, at(2)), None);
+}
+
+#[test]
+fn any_new_partition_epoch_outdates_a_late_request() {
+    let mut leader = leader_with_refused_request(&[1, 2]);
+    leader.fetched(&fetch(2, 30, 30), at(2)).unwrap();
+    leader.update(term(7, &[1, 2]), at(2));
+    assert_eq!(leader.high_watermark(position(30), 2), position(20));
+
+    leader.update(term(8, &[1, 2]), at(2));
+    assert_eq!(leader.high_watermark(position(30), 2), position(30));
+    assert_eq!(wanted(&mut leader, 30, at(2)), None);
+}
+
+#[test]
+fn a_leader_that_is_alone_in_sync_goes_on_if_its_controller_raises_no_epoch() {
+    let mut leader = leader_with_refused_request(&[1]);
+    assert_eq!(leader.high_watermark(position(30), 1), position(20));
+
+    let raising = leader.alteration(Offset(30), &all_may_join, MAX_LAG, at(2)).unwrap();
+    leader.altered(&raising, Accepted { isr: ids(&[1]), partition_epoch: 7 });
+    assert_eq!(leader.high_watermark(position(30), 1), position(30));
+    assert_eq!(wanted(&mut leader, 30, at(2)), None);
 }
 
 #[test]
@@ -239,7 +319,7 @@ fn one_change_at_a_time_is_in_flight() {
     let cases = [
         (Accepted { isr: ids(&[1, 3]), partition_epoch: 8 }, vec![1, 3], Some((8, vec![1, 3, 2]))),
         (Accepted { isr: ids(&[1]), partition_epoch: 6 }, vec![1], None),
-        (NotApplied, vec![1], Some((7, vec![1, 2]))),
+        (NotApplied, vec![1], Some((7, vec![1]))),
         (Unknown, vec![1], None),
         (Retry, vec![1], Some((7, vec![1, 3]))),
     ];
@@ -351,11 +431,11 @@ fn a_follower_that_the_controller_refuses_keeps_no_other_out() {
     leader.fetched(&fetch(2, 20, 20), at(1)).unwrap();
     leader.fetched(&fetch(3, 20, 20), at(1)).unwrap();
     let mut wishes = Vec::new();
-    for _ in 0..4 {
-        let request = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(1)).unwrap();
+    for second in 1..=4 {
+        let request = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(second)).unwrap();
         wishes.push(request.isr[1].0.0);
-        leader.altered(&request, NotApplied);
-        leader.fetched(&fetch(request.isr[1].0.0, 20, 20), at(1)).unwrap();
+        refuse(&mut leader, &request, at(second));
+        leader.fetched(&fetch(request.isr[1].0.0, 20, 20), at(second + 1)).unwrap();
     }
     assert_eq!(wishes, [2, 3, 2, 3]);
 }
@@ -397,7 +477,7 @@ fn a_leader_that_cannot_write_resigns_once_its_followers_have_all_records() {
     let asked = full.alteration(Offset(100), &all_may_join, at(30), at(2)).unwrap();
     assert_eq!(asked.isr.iter().map(|(id, _)| id.0).collect::<Vec<_>>(), [2, 3]);
     // The controllers of Apache Kafka refuse. The leader asks only once.
-    full.altered(&asked, IsrAlterationOutcome::NotApplied);
+    refuse(&mut full, &asked, at(2));
     full.set_full(true);
     assert_eq!(wanted(&mut full, 100, at(2)), None);
 

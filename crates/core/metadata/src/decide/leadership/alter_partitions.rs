@@ -2,6 +2,9 @@
 //!
 //! A leader may only propose members that can be elected at once: their brokers are active, and still the processes
 //! whose fetches the leader has seen (KIP-903).
+//!
+//! Each accepted proposal raises the partition epoch, also one that changes nothing else. That is how a leader outdates
+//! its requests that may still be on their way. Apache Kafka stores nothing for such a proposal.
 
 use std::collections::HashSet;
 
@@ -73,20 +76,20 @@ pub(crate) fn decide(
             return Err(Refusal::InvalidRequest("each partition must appear at most once".into()));
         }
         let (record, result) = alter(image, &rules, intent.broker, wanted)?;
-        records.extend(record.map(Record::from));
+        records.push(Record::from(record));
         result
     };
     let reply = intent.partitions.iter().map(alter).collect();
     Ok(ControllerDecision { records, reply })
 }
 
-/// Returns the change of one partition, if its state differs from the wanted one, and the result for its leader.
+/// Returns the change of one partition, and the result for its leader.
 fn alter(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
     wanted: &ProposedIsrChange,
-) -> Result<(Option<PartitionChangeRecord>, Result<AlteredPartition, Refusal>), Refusal> {
+) -> Result<(PartitionChangeRecord, Result<AlteredPartition, Refusal>), Refusal> {
     let ProposedIsrChange { topic_id, index, .. } = *wanted;
     let topic = image.topic_by_id(topic_id).ok_or(Refusal::UnknownTopicId(topic_id))?;
     let unknown = || Refusal::UnknownTopicOrPartition(format!("No such partition as {}-{index}", topic.name));
@@ -95,7 +98,13 @@ fn alter(
     let (isr, leader_recovery_state) = (wanted.isr.iter().map(|(id, _)| *id).collect(), wanted.leader_recovery_state);
     let wanted = TargetPartitionState { isr, leader_recovery_state, ..TargetPartitionState::present(partition) };
     let record = rules.change(PartitionRef { topic, index, partition }, wanted);
-    let next = record.as_ref().map_or_else(|| partition.clone(), |record| partition.after(record));
+    let record = record.unwrap_or_else(|| PartitionChangeRecord {
+        topic_id,
+        partition_id: index,
+        isr: Some(partition.isr.to_vec()),
+        ..Default::default()
+    });
+    let next = partition.after(&record);
     // The record is committed all the same. The error tells the sender that it leads no more.
     let result = match next.leader == Some(broker) {
         false => Err(Refusal::NewLeaderElected),

@@ -46,7 +46,8 @@ fn each_proposal_has_kafkas_result() {
     let recovering = "on 0,1 isr 0 leader 0 recovers";
     let table = [
         (before, 0, proposal(&[0]), "on 0,1,3 isr 0 leader 0 @4/10"),
-        (before, 0, proposal(&[0, 1]), "on 0,1,3 isr 0,1 leader 0 @4/9"),
+        // Kafka raises no epoch for this one.
+        (before, 0, proposal(&[0, 1]), "on 0,1,3 isr 0,1 leader 0 @4/10"),
         (before, 0, ProposedIsrChange { topic_id: uuid(51), ..proposal(&[0]) }, "UnknownTopicId"),
         (before, 0, ProposedIsrChange { index: PartitionIndex(1), ..proposal(&[0]) }, "UnknownTopicOrPartition"),
         (before, 0, ProposedIsrChange { leader_epoch: LeaderEpoch(5), ..proposal(&[0]) }, "ControllerIsBehind"),
