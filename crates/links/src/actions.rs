@@ -9,7 +9,6 @@ use std::time::Duration;
 use api::node::random_id;
 use backup::cut::log_offsets::{self, LogOffsets};
 use client::{AclFilter, Isolation, OffsetSpec};
-use metadata::features::SAFE_DEFAULTS;
 use metadata::image::Links;
 use metadata::records::{LinkRecord, MirrorRecord};
 use tokio::time::timeout;
@@ -54,10 +53,6 @@ pub async fn alter(cx: &Rc<Context>, request: LinkAlteration, user: Arc<str>) ->
         }
         action::CONFIGURE => check_change(cx, link, &request.settings).await?,
         action::DELETE if link.state.has_ended() => check_floors(&brokers::status(cx, link.id).await?)?,
-        // An older controller would drop the acknowledgement.
-        action::ACKNOWLEDGE if let Some(node) = image.node_below_ottla_level(SAFE_DEFAULTS) => {
-            return Err(LinkError::new(format!("node {node} must be upgraded first")));
-        }
         action::ACCEPT_GAP => starts = in_time(starts_of_expired(&Source::new(cx, Arc::clone(link)))).await?,
         _ => {}
     }

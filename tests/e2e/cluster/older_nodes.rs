@@ -1,4 +1,4 @@
-//! Tests that no node from before 0.40.0 runs beside one of this version, and that its cluster upgrades all at once.
+//! Tests that no node from before 0.41.0 runs beside one of this version, and that its cluster upgrades all at once.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +13,7 @@ use super::rejected_nodes::{assert_waits_with, new_node};
 use super::shown;
 use crate::replication::{Nodes, SETTINGS};
 
-const STEP: &str = "before 0.40.0: upgrade all nodes to 0.40.0 first, or stop all nodes and start them all with";
+const STEP: &str = "before 0.41.0: upgrade all nodes to 0.41.0 first, or stop all nodes and start them all with";
 
 /// Returns `command` with another `binary`.
 fn with_binary(binary: &Path, command: &Command) -> Command {
@@ -67,7 +67,7 @@ fn a_running_node_without_a_roster_is_told_to_upgrade_and_a_starting_one_is_not(
 
 #[test(needs_tools)]
 fn no_node_starts_beside_those_of_an_older_release() {
-    for version in ["0.5.0", "0.16.0"] {
+    for version in ["0.5.0", "0.16.0", "0.40.0"] {
         let (mut nodes, topic) = cluster_with(&revision::release(version));
         let home = tempfile::tempdir().unwrap();
         assert_ends_with_step(new_node(&home, &["--join", nodes.node(2).bootstrap()]));

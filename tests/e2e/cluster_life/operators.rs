@@ -216,7 +216,7 @@ async fn send_letter_back(life: &Life, client: &Client, round: u64) {
     remove(life, &topic);
 }
 
-/// Sets a rule, which no creation may break right after that. A node of 0.40.0 makes the cluster refuse the rule.
+/// Sets a rule, which no creation may break right after that.
 fn obey_rule(life: &Life, round: u64) {
     let (topic, rule) = (format!("ruled-{round}"), "ottla.topic.rule.campaign");
     if life.ottla(&format!("config alter --broker-defaults --set {rule}=topic.name!='{topic}'")).is_ok() {

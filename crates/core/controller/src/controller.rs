@@ -701,7 +701,7 @@ impl Controller {
 
 /// Refuses a heartbeat or a report of a broker that isn't registered, or has registered again since.
 fn check_epoch(image: &Image, id: BrokerId, given: i64) -> Result<(), Refusal> {
-    // A broker from before 0.40.0 that has outlived the upgrade of its controllers registers again, and is refused.
+    // A broker from before 0.41.0 that has outlived the upgrade of its controllers registers again, and is refused.
     match image.broker(id).filter(|broker| !is_too_old(&broker.features)).map(|broker| broker.epoch) {
         None => Err(Refusal::EpochOfUnknownBroker(id)),
         Some(current) if current != given => Err(Refusal::StaleBrokerEpoch { id, given, current }),

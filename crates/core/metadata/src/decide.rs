@@ -10,7 +10,7 @@ mod cluster;
 mod decision;
 mod leadership;
 mod links;
-mod new_configs;
+mod ottla_configs;
 mod rule_enforcement;
 mod security;
 mod tiering;

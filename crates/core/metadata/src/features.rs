@@ -39,11 +39,8 @@ pub const BOOTSTRAP_FEATURES: &[(&str, i16)] = &[
 /// registrations and is never finalized, so brokers and controllers of Kafka can stay in the cluster or return to it.
 pub const OTTLA_FEATURE: &str = "ottla.version";
 
-/// The level of [`OTTLA_FEATURE`] that 0.40.0 announces. No node with a lower level runs in a cluster of this version.
-pub const OLDEST_OTTLA_LEVEL: i16 = 9;
-
-/// The level of [`OTTLA_FEATURE`] from which a node knows the messages and the metadata that 0.41.0 has added.
-pub const SAFE_DEFAULTS: i16 = 10;
+/// The level of [`OTTLA_FEATURE`] that 0.41.0 announces. No node with a lower level runs in a cluster of this version.
+pub const OLDEST_OTTLA_LEVEL: i16 = 10;
 
 /// The level of [`OTTLA_FEATURE`] from which a node knows the messages and the metadata that 0.42.0 has added.
 pub const LEVEL_0_42: i16 = 11;
@@ -63,9 +60,9 @@ pub const WHOLE_SESSION: &str = "ottla.whole.session";
 /// finalized.
 pub const ONLY_CONTROLLER: &str = "ottla.only.controller";
 
-/// The advice for a cluster that has nodes from before 0.40.0.
+/// The advice for a cluster that has nodes from before 0.41.0.
 pub const UPGRADE_STEP: &str =
-    concat!("upgrade all nodes to 0.40.0 first, or stop all nodes and start them all with ", env!("CARGO_PKG_VERSION"));
+    concat!("upgrade all nodes to 0.41.0 first, or stop all nodes and start them all with ", env!("CARGO_PKG_VERSION"));
 
 /// Returns the highest level of [`OTTLA_FEATURE`] in the `features` of a registration; 0 for a node of Apache Kafka.
 pub fn ottla_level(features: &[FeatureRange]) -> i16 {
@@ -78,7 +75,7 @@ pub fn is_ottla(features: &[FeatureRange]) -> bool {
     ottla_level(features) > 0
 }
 
-/// Returns whether a registration with these `features` is that of a release before 0.40.0.
+/// Returns whether a registration with these `features` is that of a release before 0.41.0.
 pub fn is_too_old(features: &[FeatureRange]) -> bool {
     (1..OLDEST_OTTLA_LEVEL).contains(&ottla_level(features))
 }

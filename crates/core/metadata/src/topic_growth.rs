@@ -10,7 +10,6 @@ use config_types::keys::AUTO_MIN_IN_SYNC;
 use record::TopicId;
 
 use crate::balance::marks::OWNER;
-use crate::features::SAFE_DEFAULTS;
 use crate::records::{ConfigRecord, PartitionChangeRecord};
 use crate::{ConfigResource, Image, Partition, Record, Topic};
 
@@ -120,7 +119,7 @@ fn is_grown(topic: &Topic, changes: &[&PartitionChangeRecord]) -> bool {
 }
 
 fn is_supported(image: &Image) -> bool {
-    image.node_below_ottla_level(SAFE_DEFAULTS).is_none()
+    image.kafka_node().is_none()
 }
 
 fn marked_topic(key: &str) -> Option<TopicId> {

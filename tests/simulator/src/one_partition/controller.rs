@@ -6,7 +6,7 @@ use std::sync::Arc;
 use broker::simulated::PartitionKey;
 use config::TopicConfig;
 use metadata::decide::{AlteredPartition, ProposedIsrChange};
-use metadata::features::{OTTLA_FEATURE, SAFE_DEFAULTS};
+use metadata::features::{LATEST_LEVEL, OTTLA_FEATURE};
 use metadata::records::{
     FeatureRange, PartitionRecord, RegisterBrokerRecord, RemoteLogRecord, RemoteStoreRecord, TopicRecord,
 };
@@ -48,7 +48,7 @@ impl Controller {
 
     pub(crate) fn publish(&mut self) {
         let feature =
-            FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: SAFE_DEFAULTS };
+            FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: LATEST_LEVEL };
         let registration = |(&broker_id, &broker_epoch)| {
             let features = vec![feature.clone()];
             RegisterBrokerRecord { broker_id, broker_epoch, features, fenced: false, ..Default::default() }.into()

@@ -15,7 +15,7 @@ use crate::codec::Compression;
 use crate::ids::Offset;
 
 /// The key of the header. Its value has the first lost offset and the one behind the last, each in 8 bytes. Further
-/// bytes mean nothing, but 0.40.0 needs 8 of them.
+/// bytes, which 0.40.0 and 0.41.0 have stored, mean nothing.
 const KEY: &[u8] = b"ottla.given.up";
 
 /// Returns a [`crate::placeholder_marker`] for `offset` that Apache Kafka can load in the log with the name `log`.
@@ -34,7 +34,7 @@ pub fn with_given_up(marker: &[u8], offsets: &Range<Offset>) -> Vec<u8> {
     let (batch, mut scratch) = (Batch::parse(marker).expect("the marker is valid"), Vec::new());
     let record = batch.records(&LIMITS, &mut scratch).ok().and_then(|mut records| records.next()?.ok());
     let (record, old) = (record.expect("the marker has a record"), batch.header());
-    let value = [offsets.start.0, offsets.end.0, 0].map(i64::to_be_bytes);
+    let value = [offsets.start.0, offsets.end.0].map(i64::to_be_bytes);
     let note = Header { key: KEY, value: Some(value.as_flattened()) };
     let mut builder = BatchBuilder::new(Compression::None);
     builder.producer(old.producer_id, old.producer_epoch, -1).transactional(old.attributes.is_transactional());

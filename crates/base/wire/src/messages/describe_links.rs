@@ -98,14 +98,13 @@ pub struct LinkReport {
     /// The groups that get no offsets, because they are share groups in only one of the two clusters.
     #[kafka(tag = 5)]
     pub conflicting_groups: Vec<Arc<str>>,
-    // Tag 6 is taken: 0.40.0 sends the names of the mirrors with `is_shorter` there.
     /// The groups that have yet to read records which `--since` has left out.
     #[kafka(tag = 7)]
     pub skipping_groups: Vec<Arc<str>>,
     /// The topics that match the patterns and are not copied by design, each with the name of its kind.
     #[kafka(tag = 8)]
     pub left_out: Vec<TopicNote>,
-    /// The partitions of the source that have the offsets in `uncopied_records`, in order. 0.40.0 sends none.
+    /// The partitions of the source that have the offsets in `uncopied_records`, in order.
     #[kafka(tag = 9)]
     pub uncopied_starts: Vec<UncopiedStart>,
 }

@@ -90,7 +90,6 @@ pub struct LinkPart {
     /// The partitions in which share groups have offsets without ever having had a member. The offsets are left out.
     #[kafka(tag = 1)]
     pub unused_share_groups: Vec<LinkedGroup>,
-    // Tag 2 is taken: 0.40.0 sends a field there that nobody reads.
     /// The groups among the request's `configured_groups` that are known never to have had a member as a queue.
     #[kafka(tag = 3)]
     pub configurable_groups: Vec<Arc<str>>,

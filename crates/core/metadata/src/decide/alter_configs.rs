@@ -9,7 +9,7 @@ use wire::messages::restore_batches::UNFINISHED_RESTORE;
 use super::decision::ControllerDecision;
 use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
-use crate::decide::{new_configs, tiering};
+use crate::decide::{ottla_configs, tiering};
 use crate::records::ConfigRecord;
 use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, mirror_rules, rollback};
 
@@ -229,7 +229,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
     // The result is checked as a whole, because one config can limit another.
     check_whole(intent, &wanted.resource, current, &next)?;
     check_existence(image, &wanted.resource)?;
-    new_configs::check_changes(image, &wanted.resource, current, &next)?;
+    ottla_configs::check_changes(image, &wanted.resource, current, &next)?;
     let remote_log = match &wanted.resource {
         ConfigResource::Topic(name) => image.topic(name).map_or(Ok(None), |topic| {
             tiering::after_change(image, topic, |key| next.get(key).map_or(current.value(key), Option::as_deref))

@@ -6,7 +6,7 @@ use crate::testing::{add_described, after, brokers, ids, uuid, with_ottla_level}
 
 /// Returns a cluster whose topic `t` has these `partitions` and grows by itself, and the id of the topic.
 fn growing(partitions: &[&str]) -> (Image, TopicId) {
-    let mut image = with_ottla_level(&brokers(&[1, 2, 3], &[]), SAFE_DEFAULTS);
+    let mut image = with_ottla_level(&brokers(&[1, 2, 3], &[]), crate::features::OLDEST_OTTLA_LEVEL);
     add_described(&mut image, partitions);
     let id = image.topic("t").unwrap().id;
     let stored = ConfigRecord::new(&ConfigResource::DefaultBroker, MIN_IN_SYNC, Some("1".into())).into();
@@ -46,10 +46,10 @@ fn a_mark_lasts_while_its_topic_can_be_undeleted_and_passes_to_the_copy() {
 }
 
 #[test]
-fn nothing_grows_beside_an_older_node() {
+fn nothing_grows_beside_a_node_of_kafka() {
     let (image, _) = growing(&["on 1 isr 1 leader 1"]);
     assert_eq!(growing_topics(&image).count(), 1);
-    let older = with_ottla_level(&image, SAFE_DEFAULTS - 1);
-    assert_eq!(growing_topics(&older).count(), 0);
-    assert_eq!(mark(&older, uuid(99), Some(Growth::Automatic)), None);
+    let mixed = with_ottla_level(&image, 0);
+    assert_eq!(growing_topics(&mixed).count(), 0);
+    assert_eq!(mark(&mixed, uuid(99), Some(Growth::Automatic)), None);
 }

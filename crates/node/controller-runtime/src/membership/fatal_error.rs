@@ -55,8 +55,8 @@ pub enum ClusterError {
          start it with an empty directory; to move the node here, stop it there first"
     )]
     Twin(String),
-    /// The node whose id is in the field runs a release before 0.40.0.
-    #[error("this node can't run beside node {0}, which runs a release before 0.40.0: {UPGRADE_STEP}")]
+    /// The node whose id is in the field runs a release before 0.41.0.
+    #[error("this node can't run beside node {0}, which runs a release before 0.41.0: {UPGRADE_STEP}")]
     OlderNode(BrokerId),
     /// The node can't follow the metadata log any longer.
     #[error(transparent)]

@@ -37,7 +37,7 @@ pub struct JoiningNode<'a> {
     pub members_log_in: bool,
     /// The newest version of the protocol between nodes that the node speaks.
     pub protocol_version: i16,
-    /// The version of Ottla that the node runs, such as `0.40.0`.
+    /// The version of Ottla that the node runs, such as `0.41.0`.
     pub software_version: &'a str,
 }
 
@@ -75,8 +75,8 @@ pub enum ClusterJoinError {
         /// The id of the cluster that the node wants to join.
         wanted: Uuid,
     },
-    /// The node runs a release before 0.40.0.
-    #[error("this node runs a release before 0.40.0: {UPGRADE_STEP}")]
+    /// The node runs a release before 0.41.0.
+    #[error("this node runs a release before 0.41.0: {UPGRADE_STEP}")]
     TooOld,
     /// Another node has the id.
     #[error("the node at {host}:{port} has node.id={id} already{STILL_RUNS}")]
@@ -228,9 +228,9 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
 }
 
 fn is_too_old(joining: &JoiningNode<'_>) -> bool {
-    // The releases before 0.40.0 name the same version of the protocol as the later ones.
+    // The releases before 0.41.0 name the same version of the protocol as the later ones.
     let minor = joining.software_version.strip_prefix("0.").and_then(|rest| rest.split('.').next()?.parse().ok());
-    joining.protocol_version < *PROTOCOL_VERSIONS.start() || minor.is_some_and(|minor: u32| minor < 40)
+    joining.protocol_version < *PROTOCOL_VERSIONS.start() || minor.is_some_and(|minor: u32| minor < 41)
 }
 
 /// Refuses a node if it and the members would look for each other at loopback addresses although they are on different
@@ -379,7 +379,7 @@ mod tests {
         );
         let old = JoiningNode { protocol_version: PROTOCOL_VERSIONS.start() - 1, ..joining(None) };
         assert_eq!(admit(&old, CLUSTER, &members), Err(ClusterJoinError::TooOld));
-        for (software_version, is_taken) in [("0.5.0", false), ("0.16.0", false), ("0.40.0", true), ("1.2.0", true)] {
+        for (software_version, is_taken) in [("0.5.0", false), ("0.40.0", false), ("0.41.0", true), ("1.2.0", true)] {
             let admitted = admit(&JoiningNode { software_version, ..joining(None) }, CLUSTER, &members);
             assert_eq!(admitted.err(), (!is_taken).then_some(ClusterJoinError::TooOld), "{software_version}");
         }

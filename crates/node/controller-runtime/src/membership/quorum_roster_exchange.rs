@@ -111,7 +111,7 @@ impl QuorumRosterExchange {
         let (response, address) = (response.read::<NodeStateResponse<'_>>()?, connection.address());
         let answer = QuorumRosterAnswer::of(&response, self.cluster);
         let misfit = (!self.take(&answer)).then(|| match answer {
-            QuorumRosterAnswer::TooOld(_) => format!("runs a release before 0.40.0: {UPGRADE_STEP}"),
+            QuorumRosterAnswer::TooOld(_) => format!("runs a release before 0.41.0: {UPGRADE_STEP}"),
             _ => "has metadata that don't fit those of this node".to_owned(),
         });
         match greeting_refusal(&request, expected, &response).or(misfit) {

@@ -7,6 +7,8 @@ use metadata::Voter;
 use net::outgoing::{Address, CallError, ConnectError, ConnectOptions, Connection};
 use quorum::Roster;
 use record::{BrokerId, Uuid};
+use wire::ApiKey;
+use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 
 use super::cluster_acls;
@@ -18,7 +20,7 @@ use super::peer_addresses::addresses;
 pub enum QuorumRosterAnswer {
     /// A node of the same cluster has sent its roster, and the ACLs on the cluster as far as it knows them.
     Roster(Box<Roster>, Vec<Arc<Acl>>),
-    /// The node with this id belongs to the same cluster, and runs a release before 0.40.0.
+    /// The node with this id belongs to the same cluster, and runs a release before 0.41.0.
     TooOld(BrokerId),
     /// A node of another cluster or of none has responded.
     OtherCluster,
@@ -66,13 +68,31 @@ pub async fn ask(address: &Address, options: &ConnectOptions, request: &NodeStat
             return Ok(QuorumRosterAnswer::OtherCluster);
         }
         let response = connection.call_unlisted(request).await?;
-        Ok(QuorumRosterAnswer::of(&response.read()?, request.cluster_id))
+        let response = response.read()?;
+        let answer = QuorumRosterAnswer::of(&response, request.cluster_id);
+        // Only a starting node sends no roster. Once it runs, the controllers refuse what is too old.
+        if request.roster.is_empty() && answer.roster().is_some() && is_before_0_41(&connection, &response).await {
+            return Ok(QuorumRosterAnswer::TooOld(BrokerId(response.node_id)));
+        }
+        Ok(answer)
     };
     match answer.await {
         Ok(answer) => answer,
         Err(CallError::Connect(ConnectError::NobodyListens { .. })) => QuorumRosterAnswer::Vacant,
         Err(_) => QuorumRosterAnswer::Unknown,
     }
+}
+
+/// Returns whether the node with this `state` lacks the requests of 0.41.0. The roster of 0.40.0 doesn't show that.
+async fn is_before_0_41(connection: &Connection, state: &NodeStateResponse<'_>) -> bool {
+    // A node that is still looking for its cluster responds to nothing else.
+    if state.controllers.is_empty() {
+        return false;
+    }
+    let request = DescribeClusterRequest { include_status: true, is_brief: true, ..Default::default() };
+    let Ok(response) = connection.call(&request).await else { return false };
+    let response = response.read::<DescribeClusterResponse<'_>>();
+    response.is_ok_and(|response| (1..ApiKey::ERASE_KEYS.0).contains(&response.last_own_api_key))
 }
 
 /// Returns whether the node serves the elections among Apache Kafka's controllers. It would write an error with a stack

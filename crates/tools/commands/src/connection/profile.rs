@@ -64,19 +64,14 @@ impl Profile {
     pub fn public_json(&self) -> Value {
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
         let (login, registry) = (&self.login, self.registry.as_ref());
-        let mut fields = json!({
+        json!({
             "bootstrap": self.bootstrap, "tls": self.tls, "ca": path(&self.ca),
             "user": login.user, "mechanism": login.mechanism.map(Mechanism::name),
             "token_file": path(&login.token_file), "cert": path(&login.cert),
-            "command_config": path(&login.command_config),
+            "command_config": path(&login.command_config), "working_dir": path(&login.working_dir),
             "schema_registry": registry.map(|registry| &registry.url),
             "schema_registry_ca": registry.and_then(|registry| path(&registry.ca)),
-        });
-        // 0.40.0 refuses a profile with this field.
-        if login.working_dir.is_some() {
-            fields["working_dir"] = path(&login.working_dir).into();
-        }
-        fields
+        })
     }
 
     /// Returns the content of the profile's file, with the passwords.

@@ -233,7 +233,7 @@ fn check_features(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
         return Err(Refusal::InvalidRegistration(text));
     }
     if is_too_old(&intent.features) {
-        let text = format!("node {} runs a release before 0.40.0: {UPGRADE_STEP}", intent.id);
+        let text = format!("node {} runs a release before 0.41.0: {UPGRADE_STEP}", intent.id);
         return Err(Refusal::UnsupportedVersion(text));
     }
     // Features that the cluster does not use have level 0.

@@ -10,7 +10,6 @@ use record::{TopicId, Uuid};
 use wire::messages::commit_link::{LINK_BYTES_OF_ACL_ID, LinkedAcl, NarrowedAcl, is_acl_of_link};
 
 use super::acls::MAX_ACLS_PER_BATCH;
-use crate::features::SAFE_DEFAULTS;
 use crate::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
 use crate::{Image, Record, Refusal};
 
@@ -29,8 +28,6 @@ pub struct WantedAcls {
 impl WantedAcls {
     /// Takes the ACLs `of_source`, and replaces each allow on topics by one for each mirror of `link` that it covers.
     pub fn of(image: &Image, link: Uuid, of_source: &[LinkedAcl]) -> Result<WantedAcls, Refusal> {
-        // A controller of 0.40.0 would put the patterns back.
-        let narrows = image.node_below_ottla_level(SAFE_DEFAULTS).is_none();
         let mut mirrors: Vec<_> = image.links().mirrors_of(link).collect();
         mirrors.sort_unstable_by_key(|mirror| &*mirror.name);
         let is_copied = |id| image.links().iter().any(|link| is_acl_of_link(id, link.id));
@@ -38,7 +35,7 @@ impl WantedAcls {
         let mut wanted = WantedAcls { link, ..Default::default() };
         for (id, acl) in of_source.iter().filter_map(|linked| parsed(link, linked.clone())) {
             // An operator who has granted the same pattern here needs no copies of it.
-            if !narrows || !allows_topics(&acl) || own.contains(&acl) {
+            if !allows_topics(&acl) || own.contains(&acl) {
                 wanted.acls.push((id, acl));
                 continue;
             }

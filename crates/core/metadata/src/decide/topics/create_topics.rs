@@ -11,7 +11,7 @@ use wire::messages::commit_link::MIRROR;
 use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
 use crate::decide::decision::ControllerDecision;
-use crate::decide::{new_configs, tiering};
+use crate::decide::{ottla_configs, tiering};
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
 use crate::topic_growth::{self, Growth, SAFE_REPLICAS};
 use crate::{Image, Record, Refusal, check_topic_name, mirror_rules, rollback};
@@ -179,7 +179,7 @@ impl<'a> TopicCreator<'a> {
         check_configs(topic, self.intent.check_configs)?;
         let own = configs(topic);
         own.iter()
-            .try_for_each(|(key, value)| new_configs::check_support(self.image, key, value.unwrap_or_default()))?;
+            .try_for_each(|(key, value)| ottla_configs::check_support(self.image, key, value.unwrap_or_default()))?;
         let remote_log = tiering::of_new_topic(self.image, (topic.id, &topic.name), |key| *own.get(key)?)?;
         let partitions = self.partitions(topic)?;
         let created = CreatedTopic {

@@ -108,7 +108,7 @@ impl ReturningNode<'_> {
     }
 
     /// Asks the nodes in the settings, in the stored roster and in `remembered`, and then those that their answers
-    /// name. Fails if one of them runs a release before 0.40.0.
+    /// name. Fails if one of them runs a release before 0.41.0.
     async fn ask(&self, remembered: &[Address]) -> Result<CollectedQuorumRosters, StartError> {
         let listener = self.endpoints.first().map_or("", |endpoint| &endpoint.listener);
         let named = self.seed_query.config.cluster.named.iter().map(|node| address(&node.address));

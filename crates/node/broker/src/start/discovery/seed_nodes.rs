@@ -87,8 +87,8 @@ pub async fn ask_all(seed_query: &SeedQueryContext<'_>, starting: &mut Bootstrap
     }
 }
 
-/// Fails if a named node of `cluster` runs a release before 0.40.0. Only the roster shows that, which a node sends only
-/// if the request names its cluster.
+/// Fails if a named node of `cluster` runs a release before 0.41.0. A node shows that only if the request names its
+/// cluster.
 pub async fn check_releases(
     seed_query: &SeedQueryContext<'_>,
     starting: &BootstrapFacts,

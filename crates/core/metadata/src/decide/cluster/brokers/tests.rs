@@ -41,7 +41,7 @@ fn a_new_broker_starts_fenced_and_is_then_let_in() {
 }
 
 #[test]
-fn a_broker_from_before_0_40_is_refused_with_the_step_to_take() {
+fn a_broker_from_before_0_41_is_refused_with_the_step_to_take() {
     let with_level = |level| {
         let mut intent = registration(4, 1);
         intent.features.push(range(OTTLA_FEATURE, 0, level));

@@ -8,7 +8,6 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use metadata::Image;
-use metadata::features::{OTTLA_FEATURE, SAFE_DEFAULTS};
 use record::{BrokerId, Offset, ReplicatedBatches};
 use replica::Health;
 use storage::{DamagedSegment, RepairSource};
@@ -47,7 +46,7 @@ pub(super) enum DamageReport {
         is_copying: bool,
         lacking: Vec<Range<Offset>>,
     },
-    /// The broker runs Apache Kafka or 0.40.0, and can't be asked.
+    /// The broker runs Apache Kafka, and can't be asked.
     Unsupported,
     Away,
 }
@@ -128,7 +127,7 @@ impl<'a> OtherReplicas<'a> {
     pub(super) fn damage_of(&self, broker: BrokerId) -> DamageReport {
         match self.image.broker(broker).filter(|registered| !registered.fenced) {
             None => return DamageReport::Away,
-            Some(registered) if !registered.supports(OTTLA_FEATURE, SAFE_DEFAULTS) => return DamageReport::Unsupported,
+            Some(registered) if !registered.is_ottla() => return DamageReport::Unsupported,
             Some(_) => {}
         }
         let request =

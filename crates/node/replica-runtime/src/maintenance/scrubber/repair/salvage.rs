@@ -143,7 +143,7 @@ fn lost_everywhere(
             }
             DamageReport::Unsupported => {
                 return Err(refused(&format!(
-                    "node {id} runs Apache Kafka or 0.40.0; upgrade it, or remove its replica"
+                    "node {id} runs Apache Kafka; replace it with Ottla, or remove its replica"
                 )));
             }
             DamageReport::Known { awaits_check: true, .. } => {

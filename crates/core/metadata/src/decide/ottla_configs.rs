@@ -1,10 +1,9 @@
-//! Checks the configs that only nodes from 0.41.0 on enforce: rules for topics, and the validation of schema ids.
+//! Checks the configs that Apache Kafka doesn't enforce: rules for topics, and the validation of schema ids.
 
 use std::collections::BTreeMap;
 
 use config_types::keys::{KEY_SCHEMA_VALIDATION, VALUE_SCHEMA_VALIDATION};
 
-use crate::features::SAFE_DEFAULTS;
 use crate::topic_rules::{MESSAGE_SUFFIX, PREFIX, RULES_MAX, TopicRule};
 use crate::{ConfigResource, Configs, Image, Refusal};
 
@@ -12,10 +11,11 @@ use crate::{ConfigResource, Configs, Image, Refusal};
 pub(crate) fn check_support(image: &Image, key: &str, value: &str) -> Result<(), Refusal> {
     let validates = [KEY_SCHEMA_VALIDATION, VALUE_SCHEMA_VALIDATION].contains(&key);
     let is_needed = key.starts_with(PREFIX) || (validates && value.trim().eq_ignore_ascii_case("true"));
-    match is_needed.then(|| image.node_below_ottla_level(SAFE_DEFAULTS)).flatten() {
-        Some(node) => Err(Refusal::InvalidConfig(format!("{key} needs Ottla 0.41.0 or later on node {node} too"))),
-        None => Ok(()),
+    if is_needed && let Some(node) = image.kafka_node() {
+        let text = format!("{key} needs Ottla on all nodes, but node {node} runs Apache Kafka");
+        return Err(Refusal::InvalidConfig(text));
     }
+    Ok(())
 }
 
 /// Checks the values in `next`, by which the `current` configs of `resource` change. A removal always passes.
