@@ -139,7 +139,13 @@ fn a_client_that_expects_another_node_is_sent_to_its_bootstrap_servers() {
         (None, 1, ErrorCode::INVALID_REQUEST),
     ] {
         let (client_software_name, client_software_version) = ("e2e".into(), "1".into());
-        let request = ApiVersionsRequest { client_software_name, client_software_version, cluster_id, node_id };
+        let request = ApiVersionsRequest {
+            client_software_name,
+            client_software_version,
+            cluster_id,
+            node_id,
+            ..Default::default()
+        };
         assert_eq!(error_of!(&broker, 5, request => ApiVersionsResponse), expected, "{cluster_id:?} {node_id}");
     }
 }

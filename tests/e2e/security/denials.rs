@@ -189,7 +189,7 @@ fn of_groups() -> Vec<DeniedRequest> {
         ),
         denied!(CLUSTER: write_txn_markers::WriteTxnMarkersRequest -> WriteTxnMarkersResponse, 1,
             markers: one(m::write_txn_markers::WritableTxnMarker {
-                topics: one(m::write_txn_markers::WritableTxnMarkerTopic { name: SECRET, partition_indexes: one(0) }),
+                topics: one(m::write_txn_markers::WritableTxnMarkerTopic { name: SECRET, partition_indexes: one(0), ..Default::default() }),
                 ..Default::default()
             })
         ),

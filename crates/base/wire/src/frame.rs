@@ -56,7 +56,22 @@ pub fn encode_request<'a, R: Request + Message<'a>>(
 ) {
     let (api_key, api_version) = (R::API_KEY.0, version);
     let header = RequestHeader { api_key, api_version, correlation_id, client_id: client_id.map(Text::from) };
-    encode_request_frame(out, &header, |w| request.encode(w, version));
+    encode_request_frame(out, &header, None, |w| request.encode(w, version));
+}
+
+/// Appends a complete request to `out` whose sender has `seen` the metadata log of the active controller end at this
+/// offset. The offset is a tagged field of the header, and an extension of Ottla.
+///
+/// # Panics
+/// Like [`encode_request`].
+pub fn encode_request_after<'a, R: Request + Message<'a>>(
+    out: &mut Vec<u8>,
+    header: &RequestHeader<'_>,
+    seen: i64,
+    request: &R,
+) {
+    debug_assert_eq!(header.api_key, R::API_KEY.0, "the header is that of the request");
+    encode_request_frame(out, header, Some(seen), |w| request.encode(w, header.api_version));
 }
 
 /// Appends a complete request to `out` whose `body` is encoded already: the 4-byte size, the header and the body.
@@ -64,13 +79,18 @@ pub fn encode_request<'a, R: Request + Message<'a>>(
 /// # Panics
 /// If the frame is longer than 2^31 - 1 bytes.
 pub fn encode_raw_request(out: &mut Vec<u8>, header: &RequestHeader<'_>, body: &[u8]) {
-    encode_request_frame(out, header, |w| w.raw(body));
+    encode_request_frame(out, header, None, |w| w.raw(body));
 }
 
-fn encode_request_frame(out: &mut Vec<u8>, header: &RequestHeader<'_>, encode_body: impl FnOnce(&mut Writer<'_>)) {
+fn encode_request_frame(
+    out: &mut Vec<u8>,
+    header: &RequestHeader<'_>,
+    seen: Option<i64>,
+    encode_body: impl FnOnce(&mut Writer<'_>),
+) {
     let mut cuts = Vec::new();
     encode_frame(out, &mut cuts, |w| {
-        encode_request_header(w, header);
+        encode_request_header(w, header, seen);
         encode_body(w);
     });
     assert!(cuts.is_empty(), "a request cannot hold a hole");

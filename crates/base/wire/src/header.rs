@@ -2,6 +2,9 @@
 
 use crate::{ApiKey, DecodeError, DecodeErrorKind, Field, Reader, Text, Writer};
 
+/// The tag in the header of a request that has the end of the metadata log, as the sender has seen it.
+const SEEN_OFFSET_TAG: u32 = 20000;
+
 /// The header of a request. It has version 1, or version 2 with tagged fields if the request is flexible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestHeader<'a> {
@@ -24,6 +27,26 @@ pub struct RequestHeader<'a> {
 /// # Errors
 /// The header is malformed, or Kafka does not have the API or the version.
 pub fn decode_request_header(frame: &[u8]) -> Result<(RequestHeader<'_>, Reader<'_>), DecodeError> {
+    let (header, mut r) = decode_up_to_tags(frame)?;
+    r.skip_tags().map_err(|error| error.in_field("RequestHeader"))?;
+    Ok((header, r))
+}
+
+/// Returns the offset that [`encode_request_after`](crate::encode_request_after) has put into the header of the request
+/// in `frame`; `None` if the header has none, or is malformed.
+pub fn seen_offset(frame: &[u8]) -> Option<i64> {
+    let (_, mut r) = decode_up_to_tags(frame).ok()?;
+    for _ in 0..r.tag_count().ok()? {
+        let (tag, mut field) = r.tagged().ok()?;
+        if tag == SEEN_OFFSET_TAG {
+            return field.field("RequestHeader.seen_offset", 0).ok();
+        }
+    }
+    None
+}
+
+#[inline(always)]
+fn decode_up_to_tags(frame: &[u8]) -> Result<(RequestHeader<'_>, Reader<'_>), DecodeError> {
     let mut r = Reader::new(frame);
     let key: i16 = r.field("RequestHeader.api_key", 1)?;
     let version: i16 = r.field("RequestHeader.api_version", 1)?;
@@ -36,7 +59,6 @@ pub fn decode_request_header(frame: &[u8]) -> Result<(RequestHeader<'_>, Reader<
         client_id: r.field("RequestHeader.client_id", 1)?,
     };
     r.set_flexible(known && ApiKey(key).is_flexible(version));
-    r.skip_tags().map_err(|error| error.in_field("RequestHeader"))?;
     Ok((header, r))
 }
 
@@ -66,14 +88,23 @@ pub fn decode_response_header(frame: &[u8], key: ApiKey, version: i16) -> Result
     Ok((correlation_id, r))
 }
 
-/// Appends the header of a request, and sets the writer to the encoding of the body.
-pub(crate) fn encode_request_header(w: &mut Writer<'_>, header: &RequestHeader<'_>) {
+/// Appends the header of a request, and sets the writer to the encoding of the body. Only the header of a flexible
+/// version has room for `seen`.
+pub(crate) fn encode_request_header(w: &mut Writer<'_>, header: &RequestHeader<'_>, seen: Option<i64>) {
     header.api_key.write(w, 1);
     header.api_version.write(w, 1);
     header.correlation_id.write(w, 1);
     header.client_id.write(w, 1);
-    w.set_flexible(ApiKey(header.api_key).is_flexible(header.api_version));
-    w.tag_count(0);
+
+    let is_flexible = ApiKey(header.api_key).is_flexible(header.api_version);
+    w.set_flexible(is_flexible);
+    match seen {
+        Some(offset) if is_flexible => {
+            w.tag_count(1);
+            w.tagged(SEEN_OFFSET_TAG, &offset, 0);
+        }
+        _ => w.tag_count(0),
+    }
 }
 
 /// Appends the header of a response, and sets the writer to the encoding of the body.

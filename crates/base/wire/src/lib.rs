@@ -34,8 +34,10 @@ pub use array::{Array, EncodedElements, IntoIter, Iter};
 pub use deferred::Deferred;
 pub use error_code::ErrorCode;
 pub use field::{Field, Nullable};
-pub use frame::{decode_body, decode_request, encode_raw_request, encode_request, encode_response};
-pub use header::{RequestHeader, decode_request_header, decode_response_header};
+pub use frame::{
+    decode_body, decode_request, encode_raw_request, encode_request, encode_request_after, encode_response,
+};
+pub use header::{RequestHeader, decode_request_header, decode_response_header, seen_offset};
 pub use kafka_error::{KafkaError, MESSAGE_BYTES_MAX};
 pub use message::{Api, Message, Request, Response};
 pub use non_utf8_strings::Text;

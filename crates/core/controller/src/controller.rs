@@ -13,12 +13,15 @@ use metadata::decide::{
 };
 use metadata::events::{self, Event};
 use metadata::features::{LATEST_LEVEL, is_too_old, ottla_level};
+use metadata::late_requests::{RecentChanges, Subject};
 use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::rollback::AppliedPosition;
-use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
-use quorum::{ProposeError, Quorum, RaftMessage};
+use metadata::{
+    Broker, ControllerDecision, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint,
+};
+use quorum::{MembershipChange, ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
-use record::{BrokerId, LeaderEpoch};
+use record::{BrokerId, LeaderEpoch, Offset};
 
 use crate::balancer::{Balancer, BalancerSummary};
 use crate::error::ControllerError;
@@ -30,7 +33,7 @@ use crate::partition_maintenance::{PartitionMaintenance, PartitionMaintenanceOpt
 use crate::pending_answers::{PendingRequest, PendingResponse, UnconfirmedRequests};
 use crate::quorum_members::QuorumMemberChanges;
 use crate::request::{ControllerRequestId, ControllerResponse, Request, RequestError};
-use crate::request_queue::RequestQueue;
+use crate::request_queue::{RequestQueue, WaitingRequest};
 use crate::unclean_recovery_reports::ReportedReplicaLogs;
 
 /// The time between two calls of [`Controller::tick`].
@@ -88,6 +91,8 @@ pub struct Controller {
     failover: ControllerFailover,
     next_tick: Duration,
     waiting: RequestQueue,
+    /// The changes since this controller became the active one, by which it recognizes late requests.
+    recent_changes: RecentChanges<Subject>,
     reported_logs: ReportedReplicaLogs,
     /// `true` unless the cluster was bootstrapped by this process. Its metadata may then come from a backup.
     has_past: bool,
@@ -130,6 +135,7 @@ impl Controller {
         let has_past = quorum.image().brokers().next().is_some() || !quorum.is_leader();
         let log = MetadataLog::open(disk, parent, quorum.stored_end()).map_err(failed)?;
         let sessions = BrokerSessions::new(own, options.session_timeout);
+        let recent_changes = RecentChanges::new(quorum.image().end().offset);
         let mut controller = Controller {
             quorum,
             log,
@@ -143,6 +149,7 @@ impl Controller {
             failover: ControllerFailover::default(),
             next_tick: now.monotonic + TICK,
             waiting: RequestQueue::default(),
+            recent_changes,
             reported_logs: ReportedReplicaLogs::default(),
             has_past,
             in_flight: None,
@@ -199,7 +206,20 @@ impl Controller {
     pub fn request(&mut self, ticket: ControllerRequestId, request: Request) {
         match request {
             Request::Members(change) => self.members.request(ticket, change),
-            request => self.waiting.push(ticket, request),
+            request => self.waiting.push(WaitingRequest { ticket, request, seen: None }),
+        }
+    }
+
+    /// Adds a request like [`Controller::request`], whose sender has `seen` the metadata log end at this offset. The
+    /// answer is [`RequestError::Late`] if anything that the request would change has changed since.
+    pub fn request_after(&mut self, seen: Offset, ticket: ControllerRequestId, request: Request) {
+        match request {
+            // A node that joins takes no vote from anybody, and others may join at the same time.
+            Request::Members(change @ MembershipChange::AddLearner(_)) => self.members.request(ticket, change),
+            Request::Members(change) if !self.recent_changes.has_changed_since(&Subject::Voters, seen) => {
+                self.members.request(ticket, change);
+            }
+            request => self.waiting.push(WaitingRequest { ticket, request, seen: Some(seen) }),
         }
     }
 
@@ -330,6 +350,7 @@ impl Controller {
                 };
                 self.sessions.begin(&self.quorum.image(), former, now.monotonic);
                 self.reported_logs.begin(&self.quorum.image());
+                self.recent_changes = RecentChanges::new(self.quorum.image().end().offset);
                 self.upkeep.begin(now.monotonic);
                 self.balancer.begin(now.monotonic);
                 self.active_since = Some(epoch);
@@ -386,8 +407,8 @@ impl Controller {
             self.in_flight = Some(UncommittedDecision { end, asked: None });
             return true;
         }
-        let Some((ticket, request)) = self.waiting.of_nodes.pop_front() else { return false };
-        self.decide_on(ticket, request, effects, now);
+        let Some(waiting) = self.waiting.of_nodes.pop_front() else { return false };
+        self.decide_on(waiting, effects, now);
         true
     }
 
@@ -401,8 +422,8 @@ impl Controller {
             }
         } else if let Some(end) = self.balance(now) {
             self.in_flight = Some(UncommittedDecision { end, asked: None });
-        } else if let Some((ticket, request)) = self.waiting.of_clients.pop_front() {
-            self.decide_on(ticket, request, effects, now);
+        } else if let Some(waiting) = self.waiting.of_clients.pop_front() {
+            self.decide_on(waiting, effects, now);
         }
     }
 
@@ -418,14 +439,9 @@ impl Controller {
         self.propose(&image, records, "the balancer", now).ok()?
     }
 
-    fn decide_on(
-        &mut self,
-        ticket: ControllerRequestId,
-        request: Request,
-        effects: &mut ControllerEffects,
-        now: CurrentTime,
-    ) {
-        match self.handle(request, now) {
+    fn decide_on(&mut self, waiting: WaitingRequest, effects: &mut ControllerEffects, now: CurrentTime) {
+        let WaitingRequest { ticket, request, seen } = waiting;
+        match self.handle(request, seen, now) {
             Ok((outcome, Some(end))) => {
                 self.in_flight = Some(UncommittedDecision { end, asked: Some(PendingRequest { ticket, outcome }) });
             }
@@ -444,7 +460,10 @@ impl Controller {
             return None;
         }
         // Without space on the disk, the next request tries again.
-        self.quorum.propose(vec![VotersRecord { version: 0, voters }.into()], now.unix_ms).ok()
+        let offset = self.quorum.image().end().offset;
+        let end = self.quorum.propose(vec![VotersRecord { version: 0, voters }.into()], now.unix_ms).ok()?;
+        self.recent_changes.note([Subject::Voters], offset);
+        Some(end)
     }
 
     /// Removes the listeners from the registration of a controller of Apache Kafka or of an older release that has left
@@ -482,38 +501,23 @@ impl Controller {
     fn handle(
         &mut self,
         request: Request,
+        seen: Option<Offset>,
         now: CurrentTime,
     ) -> Result<(PendingResponse, Option<LogEnd>), RequestError> {
         let heartbeat = match request {
             Request::Change(mut intent) => {
-                if let MetadataOp::RegisterBroker(registration) = &mut intent {
-                    // Sessions aren't in the image, and a decision reads nothing but the image and the intent.
-                    registration.previous_is_gone |= self.is_gone(registration, now);
-                    registration.rollback_noticed_ms = self.is_behind(registration).then_some(now.unix_ms);
-                }
-                if let MetadataOp::AlterPartitions(alterations) = &mut intent {
-                    self.upkeep.note_alterations(alterations, now.monotonic);
-                    let image = self.quorum.image();
-                    // A leader would otherwise add a suspect to the in-sync replicas again at once.
-                    alterations.bar(&image, &self.replicas, &self.detector.to_replace(&image));
-                }
-                if let MetadataOp::CreateTopics(CreateTopics { unfit, .. })
-                | MetadataOp::CreatePartitions(CreatePartitions { unfit, .. }) = &mut intent
-                {
-                    *unfit = self.detector.unfit(&self.quorum.image());
-                }
-                if let (MetadataOp::AllocateProducerIds(allocation), true) = (&mut intent, self.has_past) {
-                    allocation.follow_clock(now.unix_ms);
-                }
-                let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
-                self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);
-                let (reply, end) = self.change(&intent, now)?;
+                let image = self.quorum.image();
+                self.complete(&mut intent, &image, now);
+                let ControllerDecision { records, reply } = self.decide(&image, &intent)?;
+                self.check_in_time(&image, &records, seen)?;
+                let end = self.propose(&image, records, &events::cause(&image, &intent), now)?;
                 return Ok((PendingResponse::Reply(reply), end));
             }
-            Request::RuledChange(intent, requester) => return self.change_by_rules(intent, &requester, now),
+            Request::RuledChange(intent, requester) => return self.change_by_rules(intent, &requester, seen, now),
             Request::Balancer(command) => {
                 let image = self.quorum.image();
                 let records = self.balancer.command(&image, command)?;
+                self.check_in_time(&image, &records, seen)?;
                 return Ok((PendingResponse::Balancer, self.propose(&image, records, "a request", now)?));
             }
             Request::Sizes(report) => {
@@ -523,7 +527,8 @@ impl Controller {
                 return Ok((PendingResponse::Sizes, None));
             }
             Request::Heartbeat(heartbeat) => heartbeat,
-            Request::Members(_) => unreachable!("changes of the quorum's members have a queue of their own"),
+            // Changes of the quorum's members that are in time have a queue of their own.
+            Request::Members(_) => return Err(RequestError::Late),
         };
         let image = self.quorum.image();
         let (id, epoch) = (heartbeat.broker, heartbeat.epoch);
@@ -537,6 +542,36 @@ impl Controller {
         };
         let (_, end) = self.change(&intent, now)?;
         Ok((PendingResponse::Heartbeat(heartbeat), end))
+    }
+
+    /// Adds to `intent` what only this controller knows, because a decision reads nothing but the image and the intent.
+    fn complete(&mut self, intent: &mut MetadataOp, image: &Image, now: CurrentTime) {
+        match intent {
+            MetadataOp::RegisterBroker(registration) => {
+                registration.previous_is_gone |= self.is_gone(registration, now);
+                registration.rollback_noticed_ms = self.is_behind(registration).then_some(now.unix_ms);
+            }
+            MetadataOp::AlterPartitions(alterations) => {
+                self.upkeep.note_alterations(alterations, now.monotonic);
+                // A leader would otherwise add a suspect to the in-sync replicas again at once.
+                alterations.bar(image, &self.replicas, &self.detector.to_replace(image));
+            }
+            MetadataOp::CreateTopics(CreateTopics { unfit, .. })
+            | MetadataOp::CreatePartitions(CreatePartitions { unfit, .. }) => *unfit = self.detector.unfit(image),
+            MetadataOp::AllocateProducerIds(allocation) if self.has_past => allocation.follow_clock(now.unix_ms),
+            _ => {}
+        }
+        self.reported_logs.complete(intent, image, |broker| self.sessions.is_alive(broker, now.monotonic));
+    }
+
+    /// Refuses `records` if their request relies on anything that has changed since its sender has `seen` the log.
+    fn check_in_time(&self, image: &Image, records: &[Record], seen: Option<Offset>) -> Result<(), RequestError> {
+        let Some(seen) = seen else { return Ok(()) };
+        let mut subjects = records.iter().flat_map(|record| Subject::relied_on_by(record, image));
+        if subjects.any(|subject| self.recent_changes.has_changed_since(&subject, seen)) {
+            return Err(RequestError::Late);
+        }
+        Ok(())
     }
 
     /// Returns whether the process that registered the broker before has ended: its session has expired, or the new
@@ -562,6 +597,7 @@ impl Controller {
         &mut self,
         mut intent: MetadataOp,
         requester: &metadata::decide::Requester,
+        seen: Option<Offset>,
         now: CurrentTime,
     ) -> Result<(PendingResponse, Option<LogEnd>), RequestError> {
         let image = self.quorum.image();
@@ -570,7 +606,7 @@ impl Controller {
             records.extend(self.upkeep.consequences(&image, &records));
             Ok(records)
         })?;
-        let (mut response, end) = self.handle(Request::Change(intent), now)?;
+        let (mut response, end) = self.handle(Request::Change(intent), seen, now)?;
         if let PendingResponse::Reply(reply) = &mut response {
             refusals.add_to(reply);
         }
@@ -590,12 +626,17 @@ impl Controller {
         now: CurrentTime,
     ) -> Result<(Reply, Option<LogEnd>), RequestError> {
         let image = self.quorum.image();
-        let mut decision = metadata::decide(&image, &self.replicas, intent)?;
+        let decision = self.decide(&image, intent)?;
+        Ok((decision.reply, self.propose(&image, decision.records, cause, now)?))
+    }
+
+    fn decide(&self, image: &Image, intent: &MetadataOp) -> Result<ControllerDecision<Reply>, Refusal> {
+        let mut decision = metadata::decide(image, &self.replicas, intent)?;
         if let MetadataOp::RegisterBroker(registration) = intent {
             // In the same batch: afterwards nothing shows that the broker is new.
-            decision.records.extend(self.balancer.with_registration(&image, registration.id));
+            decision.records.extend(self.balancer.with_registration(image, registration.id));
         }
-        Ok((decision.reply, self.propose(&image, decision.records, cause, now)?))
+        Ok(decision)
     }
 
     /// Proposes `records`, which were decided from `image`, to the quorum. Returns the end of the log with them; `None`
@@ -618,12 +659,14 @@ impl Controller {
         let following = self.upkeep.consequences(image, &records);
         events.extend(events::describe(image, &following, "all partitions have three replicas in sync"));
         records.extend(following);
+        let subjects: Vec<_> = records.iter().filter_map(|record| Subject::changed_by(record, image)).collect();
         let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
             // The engine takes no batch while it hands the leadership over, as before a stop.
             ProposeError::NotLeader | ProposeError::Engine(_) => RequestError::NotController,
             error => RequestError::NotCommitted(error.to_string()),
         })?;
+        self.recent_changes.note(subjects, image.end().offset);
         for election in &unclean {
             tracing::warn!(
                 topic = &*election.topic,

@@ -55,6 +55,10 @@ pub enum RequestError {
     /// take effect.
     #[error("this node is not the active controller")]
     NotController,
+    /// Something that the request would change has changed since its sender has seen the metadata log. The request may
+    /// be one that the sender has given up; otherwise the sender asks again.
+    #[error("the metadata has changed since the request was sent")]
+    Late,
     /// The disk has no space for the metadata log. Deletions usually still work.
     #[error("no space is left on the disk for cluster metadata")]
     StorageFull,

@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 
 use metadata::MetadataOp;
+use record::Offset;
 
 use crate::request::{ControllerRequestId, Request};
 
@@ -12,25 +13,34 @@ use crate::request::{ControllerRequestId, Request};
 pub(crate) struct RequestQueue {
     /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them
     /// change nothing, and are answered while a decision is being committed.
-    pub(crate) signs_of_life: VecDeque<(ControllerRequestId, Request)>,
-    pub(crate) of_nodes: VecDeque<(ControllerRequestId, Request)>,
-    pub(crate) of_clients: VecDeque<(ControllerRequestId, Request)>,
+    pub(crate) signs_of_life: VecDeque<WaitingRequest>,
+    pub(crate) of_nodes: VecDeque<WaitingRequest>,
+    pub(crate) of_clients: VecDeque<WaitingRequest>,
+}
+
+/// A request that waits for its decision.
+#[derive(Debug)]
+pub(crate) struct WaitingRequest {
+    pub(crate) ticket: ControllerRequestId,
+    pub(crate) request: Request,
+    /// The end of the metadata log as the sender has seen it; `None` if the request can't be late, or doesn't say.
+    pub(crate) seen: Option<Offset>,
 }
 
 impl RequestQueue {
-    pub(crate) fn push(&mut self, ticket: ControllerRequestId, request: Request) {
-        let queue = match &request {
+    pub(crate) fn push(&mut self, waiting: WaitingRequest) {
+        let queue = match &waiting.request {
             Request::Heartbeat(_) | Request::Change(MetadataOp::ReportLogDirs(_)) => &mut self.signs_of_life,
             request if request.is_of_client() => &mut self.of_clients,
             _ => &mut self.of_nodes,
         };
-        queue.push_back((ticket, request));
+        queue.push_back(waiting);
     }
 
     /// Removes all requests, and returns their tickets.
     pub(crate) fn drain(&mut self) -> impl Iterator<Item = ControllerRequestId> {
         let of_nodes = self.signs_of_life.drain(..).chain(self.of_nodes.drain(..));
-        of_nodes.chain(self.of_clients.drain(..)).map(|(ticket, _)| ticket)
+        of_nodes.chain(self.of_clients.drain(..)).map(|waiting| waiting.ticket)
     }
 }
 

@@ -1,5 +1,6 @@
 //! A single node's controller, and three controllers that pass each other messages.
 
+mod late_requests;
 mod quorum_growth;
 
 use std::collections::BTreeMap;

@@ -19,7 +19,7 @@ mod tests;
 
 pub use config_types::share_state::Settings;
 pub use delivery_state::{
-    DeliveryState, StateBatch, StateSummary, StateUpdate, StoredState, decode_start, encode_start,
+    DeliveryState, StateBatch, StateSummary, StateUpdate, StoredState, decode_offset, encode_offset,
 };
 pub use key::SharePartitionKey;
 pub use operation::{StateOperation, StateOutcome};

@@ -29,6 +29,7 @@ mod error;
 pub mod events;
 pub mod features;
 pub mod image;
+pub mod late_requests;
 pub mod legacy_format_v1;
 pub mod metadata_version;
 pub mod mirror_rules;

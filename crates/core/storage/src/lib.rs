@@ -116,7 +116,7 @@ pub use repair::{
 pub use scrub::{DamagedSegment, LogScrub, SealedSegment};
 pub use segment::Damage;
 pub use segment::missing_batches::ReadPurpose;
-pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard};
+pub use transactions::{AbortedTransaction, SeenLogEnd, StaleMarkerError, TransactionEnd, TxnVerificationGuard};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

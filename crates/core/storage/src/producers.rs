@@ -9,7 +9,7 @@ pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;
 
-use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
+use record::{BatchHeader, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
 use crate::transactions::{StaleMarkerError, TransactionEnd};
 
@@ -181,8 +181,8 @@ impl ProducerStates {
         }
     }
 
-    /// Checks whether the marker `end` may be written now.
-    pub(crate) fn check_end(&self, end: &TransactionEnd) -> Result<(), StaleMarkerError> {
+    /// Checks whether the marker `end` may be written now, by the leader of `leader_epoch`.
+    pub(crate) fn check_end(&self, end: &TransactionEnd, leader_epoch: LeaderEpoch) -> Result<(), StaleMarkerError> {
         let Some(producer) = self.0.get(&end.producer_id) else { return Ok(()) };
         let (producer_id, epoch, current) = (end.producer_id, end.producer_epoch, producer.epoch);
         // With an epoch for each transaction, a marker of the present epoch can only be for one that has ended already.
@@ -192,7 +192,17 @@ impl ProducerStates {
         }
         let (epoch, current) = (end.marker.coordinator_epoch, producer.coordinator_epoch);
         // A coordinator that has been replaced must not end the transactions of its successor.
-        if epoch < current { Err(StaleMarkerError::Coordinator { epoch, current }) } else { Ok(()) }
+        if epoch < current {
+            return Err(StaleMarkerError::Coordinator { epoch, current });
+        }
+
+        // Another leader may have other records at the offsets that the coordinator has seen.
+        if let (Some(seen), Some(start)) = (end.seen_end, producer.transaction_start)
+            && (seen.leader_epoch != leader_epoch || start >= seen.offset)
+        {
+            return Err(StaleMarkerError::Late { producer_id });
+        }
+        Ok(())
     }
 
     /// Returns the newest epoch of a producer, if the log knows it.

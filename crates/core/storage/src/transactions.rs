@@ -10,7 +10,7 @@ mod verification;
 
 pub use aborted_index::AbortedTransaction;
 pub(crate) use aborted_index::{TransactionIndex, encode as encode_aborted, is_loss, pick};
-pub use end_marker::{StaleMarkerError, TransactionEnd};
+pub use end_marker::{SeenLogEnd, StaleMarkerError, TransactionEnd};
 pub(crate) use index_checksum::TxnIndexChecksum;
 pub(crate) use journal::{JournalEntry, TransactionJournal};
 pub(crate) use last_stable_offset::UnstableTransactions;

@@ -9,12 +9,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use access::{Operation, Principal, Resource};
-use controller_runtime::control::on_behalf_of;
+use controller_runtime::control::{on_behalf_of, unless_late};
 use controller_runtime::peers::ForwardedClient;
 use host::FileSlice;
 use metrics::requests;
 use net::{DeferredResponse, Lane, Outbox};
 use parking_lot::Mutex;
+use record::Offset;
 use replica_runtime::fetch::FullFetchPartitions;
 use replica_runtime::view::View;
 use security::authentication::{LoginState, SaslAnswer};
@@ -123,6 +124,8 @@ pub struct Connection {
     /// `true` if the connection is that of a node's console, and has the principal and the address of the console's
     /// user. It has no privilege of a node, and its principal never changes again.
     pub is_impersonated: bool,
+    /// The time on the monotonic clock at which the latest ReportStall of the connection was answered.
+    pub stall_reported_at: Cell<Option<Duration>>,
     /// The user who takes the connection over at the end of the present turn; `None` unless Impersonate has just
     /// succeeded.
     pub next_user: Cell<Option<Box<ImpersonatedUser>>>,
@@ -325,6 +328,15 @@ impl HandlerResult {
     pub fn on_behalf_of(self, call: &Call<'_>) -> HandlerResult {
         match self {
             HandlerResult::Later(work) => HandlerResult::Later(Box::pin(on_behalf_of(Some(call.user()), work))),
+            HandlerResult::Done => HandlerResult::Done,
+        }
+    }
+
+    /// Lets the controller refuse the rest of the work if it comes too late for a sender that has `seen` the metadata
+    /// log end at this offset.
+    pub fn unless_late(self, seen: Offset) -> HandlerResult {
+        match self {
+            HandlerResult::Later(work) => HandlerResult::Later(Box::pin(unless_late(seen, work))),
             HandlerResult::Done => HandlerResult::Done,
         }
     }

@@ -18,7 +18,7 @@ use net::{
     CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox,
     PendingResponse, RequestHandlingResult, ResponseNotes, Server, Service, Timer,
 };
-use record::Timestamp;
+use record::{Offset, Timestamp};
 use replica_runtime::view::View;
 use security::authentication::{LoginState, RequestAuthenticationCheck};
 use security::authorization::ClientAuthorization;
@@ -133,6 +133,7 @@ impl Service for RequestService {
             login: RefCell::new(login),
             is_delegated: Cell::new(is_local),
             is_impersonated: is_local,
+            stall_reported_at: Cell::new(None),
             next_user: Cell::new(None),
             has_early_login: false,
             software: RefCell::default(),
@@ -457,7 +458,11 @@ impl<'f> TurnState<'_, 'f> {
         outbox: &mut Outbox,
     ) -> Result<HandlerResult, CloseReason> {
         let header = call.header;
-        if api.is_some_and(|api| api.is_decision && !api.is_prepared) && !self.node.cluster.quorum.state().is_active {
+        let is_for_controller = api.is_some_and(|api| api.is_decision || api.is_for_nodes);
+        let seen = if is_for_controller { wire::seen_offset(frame).map(Offset) } else { None };
+        // A late request of another node would pass for a new one in an envelope. Its sender finds the controller itself.
+        let may_forward = api.is_some_and(|api| api.is_decision && !api.is_prepared) && seen.is_none();
+        if may_forward && !self.node.cluster.quorum.state().is_active {
             // The active controller authorizes the request, with the client's principal from the envelope (KIP-590).
             return Ok(forward(call, frame));
         }
@@ -468,7 +473,11 @@ impl<'f> TurnState<'_, 'f> {
                 }
                 let result = handle(call, body, outbox).map_err(|error| invalid_body(header, &error))?;
                 let is_of_user = api.is_some_and(|api| api.is_decision && !api.is_for_nodes);
-                Ok(if is_of_user { result.on_behalf_of(call) } else { result })
+                let result = if is_of_user { result.on_behalf_of(call) } else { result };
+                Ok(match seen {
+                    Some(seen) => result.unless_late(seen),
+                    None => result,
+                })
             }
             // A newer client can't know our versions yet, so it gets them with the error and tries again (KIP-511).
             _ if header.api_key == ApiKey::API_VERSIONS.0 => {

@@ -11,6 +11,7 @@ mod hosting_inbox;
 mod quorum_watch;
 mod reply;
 mod requester;
+mod seen_offset;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -40,6 +41,7 @@ pub use hosting_inbox::{MetadataApplierInbox, MetadataApplierOrders, MetadataApp
 pub use quorum_watch::QuorumWatch;
 use reply::ControllerReply;
 pub use requester::{on_behalf_of, present_user};
+pub use seen_offset::{is_late, unless_late};
 
 /// The time-out of a client's request that has none of its own: the default of `request.timeout.ms`.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -328,12 +330,13 @@ impl MetadataControlHandle {
             TrySendError::Disconnected(_) => ControllerCommandError::Stopping,
         })?;
         let answer = answer.held_for(self.hold(is_of_client));
-        match has_timeout {
-            true => {
-                timeout(self.timeout - RESPONSE_TIME, answer).await.unwrap_or(Err(ControllerCommandError::TimedOut))
-            }
-            false => answer.await,
-        }
+        let answer = if has_timeout {
+            timeout(self.timeout - RESPONSE_TIME, answer).await.unwrap_or(Err(ControllerCommandError::TimedOut))
+        } else {
+            answer.await
+        };
+        seen_offset::note_answer(&answer);
+        answer
     }
 
     /// Returns the longest time for which an answer waits until its metadata are in force here.

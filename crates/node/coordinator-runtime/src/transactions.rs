@@ -17,6 +17,7 @@ mod inherited;
 mod lost_results;
 mod markers;
 mod remote_leader;
+mod remote_markers;
 mod state_changes;
 mod thread;
 mod verification;
@@ -36,7 +37,7 @@ use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards};
 use completion_queue::TxnCompletionQueue;
 use inherited::InheritedTransactions;
-pub use markers::mark;
+pub use markers::{WrittenTxnMarker, mark};
 pub use thread::{CoordinatorDependencies, TransactionCoordinatorThreads};
 pub use verification::{PartitionToVerify, TransactionVerification};
 

@@ -115,6 +115,9 @@ pub fn end_transaction_failure(error: &MarkerAppendError) -> ErrorCode {
         MarkerAppendError::Log(EndTransactionError::Stale(StaleMarkerError::Coordinator { .. })) => {
             ErrorCode::TRANSACTION_COORDINATOR_FENCED
         }
+        MarkerAppendError::Log(EndTransactionError::Stale(StaleMarkerError::Late { .. })) => {
+            ErrorCode::CONCURRENT_TRANSACTIONS
+        }
         MarkerAppendError::Log(EndTransactionError::Append(AppendError::StorageFull)) => disk_full().code,
         MarkerAppendError::Log(EndTransactionError::Append(_)) => ErrorCode::KAFKA_STORAGE_ERROR,
     }

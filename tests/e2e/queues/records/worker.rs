@@ -107,7 +107,7 @@ impl Jobs {
 
     /// Replaces the stored state, as the group coordinator does for a new partition or a reset.
     pub fn initialize(&self, broker: &Broker, state_epoch: i32, start_offset: i64) {
-        let partitions = one(initialize::PartitionData { partition: 0, state_epoch, start_offset });
+        let partitions = one(initialize::PartitionData { partition: 0, state_epoch, start_offset, seen_offset: -1 });
         let topics = one(initialize::InitializeStateData { topic_id: self.topic_id, partitions });
         let request = initialize::InitializeShareGroupStateRequest { group_id: &self.group, topics };
         testkit::wait_for_ok(|| {
@@ -137,7 +137,8 @@ impl Jobs {
     pub fn stored(&self, broker: &Broker) -> (i64, i32) {
         let partitions = one(summary::PartitionData { partition: 0, leader_epoch: -1 });
         let topics = one(summary::ReadStateSummaryData { topic_id: self.topic_id, partitions });
-        let request = summary::ReadShareGroupStateSummaryRequest { group_id: &self.group, topics };
+        let request =
+            summary::ReadShareGroupStateSummaryRequest { group_id: &self.group, topics, include_log_end: false };
         testkit::wait_for_ok(|| {
             let frame = call(&mut self.coordinator(broker)?, 1, &request);
             let response: summary::ReadShareGroupStateSummaryResponse<'_> = decoded(&frame, 1);

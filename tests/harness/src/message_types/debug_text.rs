@@ -57,11 +57,18 @@ const OUR_FIELDS: [&str; 17] = [
 
 /// More fields that only `wire` has, each after the beginning of the names of its messages, because other messages have
 /// fields of the same name.
-const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 4] = [
+const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 11] = [
     ("CreateTopicsRequest", ", user: \"\""),
     ("AllocateProducerIdsRequest", ", schema_id: -1"),
     ("AllocateProducerIdsResponse", ", previous_schema_id: -1"),
     ("WriteTxnMarkersRequest", ", base_timestamp: -1"),
+    ("WriteTxnMarkersRequest", ", seen_ends: []"),
+    ("ApiVersionsRequest", ", include_metadata_end: false"),
+    ("ApiVersionsResponse", ", metadata_end_offset: -1"),
+    ("InitializeShareGroupStateRequest", ", seen_offset: -1"),
+    ("DeleteShareGroupStateRequest", ", seen_offset: -1"),
+    ("ReadShareGroupStateSummaryRequest", ", include_log_end: false"),
+    ("ReadShareGroupStateSummaryResponse", ", log_end_offset: -1"),
 ];
 
 /// The names of the fields that contain bytes other than record data, such as `metadata`.

@@ -159,10 +159,14 @@ structs! {
     alter_configs::AlterableConfig<'static> { name, value }
     alter_configs::AlterConfigsResponse<'static> { throttle_time_ms, responses }
 
-    ApiVersionsRequest<'static> { client_software_name, client_software_version, cluster_id, node_id }
+    ApiVersionsRequest<'static> {
+        client_software_name, client_software_version, cluster_id, node_id;
+        include_metadata_end = false
+    }
     ApiVersionsResponse<'static> {
         error_code, api_keys, throttle_time_ms, supported_features, finalized_features_epoch, finalized_features,
-        zk_migration_ready,
+        zk_migration_ready;
+        metadata_end_offset = -1
     }
     ApiVersion { api_key, min_version, max_version }
     SupportedFeatureKey<'static> { name, min_version, max_version }

@@ -186,6 +186,7 @@ impl HostedLogs {
             marker: TransactionMarker { result, coordinator_epoch: 0 },
             has_own_epoch: false,
             base_timestamp: Timestamp::NONE,
+            seen_end: None,
         };
         UnacknowledgedMarker::append(self.replicas.partition(key)?, &end, self.timestamp())
     }

@@ -89,6 +89,7 @@ impl Broker {
             marker: TransactionMarker { result, coordinator_epoch: 0 },
             has_own_epoch: false,
             base_timestamp: Timestamp::NONE,
+            seen_end: None,
         };
         Some(UnacknowledgedMarker::append(self.partition()?, &end, self.now())?.offset)
     }

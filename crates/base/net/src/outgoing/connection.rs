@@ -333,6 +333,25 @@ impl Connection {
         self.call_encoded(Q::API_KEY, version, self.encode(version, request), extra_time).await
     }
 
+    /// Sends a request like [`Connection::call_in`], with the end of the metadata log that this process has `seen` at
+    /// the broker's controller. The controller then refuses the request if it comes too late.
+    ///
+    /// # Errors
+    /// Those of [`Connection::call`].
+    pub async fn call_after<'q, Q: Request + Message<'q>>(
+        &self,
+        seen: i64,
+        version: i16,
+        request: &Q,
+    ) -> Result<ResponseFrame, CallError> {
+        let correlation_id = self.next_correlation_id();
+        let client_id = Some(Text::from(self.client_id.as_str()));
+        let header = RequestHeader { api_key: Q::API_KEY.0, api_version: version, correlation_id, client_id };
+        let mut frame = Vec::with_capacity(USUAL_REQUEST_BYTES);
+        wire::encode_request_after(&mut frame, &header, seen, request);
+        self.call_encoded(Q::API_KEY, version, (correlation_id, frame), Duration::ZERO).await
+    }
+
     /// Sends a request whose body is encoded already, such as one that is forwarded for a client, and waits for the
     /// response.
     ///

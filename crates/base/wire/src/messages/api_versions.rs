@@ -25,6 +25,9 @@ pub struct ApiVersionsRequest<'a> {
     /// The id of the node that the client means to reach; -1 if it does not know, and then `cluster_id` is null.
     #[kafka(versions = 5.., default = -1)]
     pub node_id: i32,
+    /// `true` if the response shall have [`ApiVersionsResponse::metadata_end_offset`]. An extension of Ottla.
+    #[kafka(versions = 3.., tag = 20000)]
+    pub include_metadata_end: bool,
 }
 
 /// The APIs and features that the broker supports.
@@ -52,6 +55,9 @@ pub struct ApiVersionsResponse<'a> {
     /// `true` if the controller could migrate the cluster from ZooKeeper; always `false` without ZooKeeper.
     #[kafka(versions = 3.., tag = 3)]
     pub zk_migration_ready: bool,
+    /// The end of the committed metadata log at the node's controller; -1 unless requested. An extension of Ottla.
+    #[kafka(versions = 3.., tag = 20000, default = -1)]
+    pub metadata_end_offset: i64,
 }
 
 /// An API that the broker supports.

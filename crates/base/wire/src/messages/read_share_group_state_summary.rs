@@ -15,6 +15,9 @@ pub struct ReadShareGroupStateSummaryRequest<'a> {
     pub group_id: &'a str,
     /// The share partitions to read, grouped by topic.
     pub topics: Array<'a, ReadStateSummaryData<'a>>,
+    /// `true` if the response shall have [`PartitionResult::log_end_offset`]. An extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub include_log_end: bool,
 }
 
 /// The share partitions of one topic to read.
@@ -65,4 +68,7 @@ pub struct PartitionResult<'a> {
     /// The number of offsets from the start offset on that are acknowledged or archived; -1 if unknown.
     #[kafka(versions = 1.., default = -1)]
     pub delivery_complete_count: i32,
+    /// The end of the share coordinator's log; -1 unless requested. An extension of Ottla.
+    #[kafka(tag = 20000, default = -1)]
+    pub log_end_offset: i64,
 }

@@ -4,6 +4,8 @@
 //! - 1: flexible encoding (KIP-482).
 //! - 2: the version of the transaction, which decides how its epoch is checked (KIP-1228).
 
+use record::Uuid;
+
 use crate::{Array, ErrorCode, Message};
 
 /// A request to write transaction markers.
@@ -40,6 +42,19 @@ pub struct WritableTxnMarkerTopic<'a> {
     pub name: &'a str,
     /// The indexes of the partitions in their topic.
     pub partition_indexes: Array<'a, i32>,
+    /// The end of each partition's log, in the order of `partition_indexes`; empty if the coordinator has not asked for
+    /// them. An extension of Ottla.
+    #[kafka(tag = 20000)]
+    pub seen_ends: Array<'a, SeenLogEnd>,
+}
+
+/// The end of a partition's log, as the coordinator has seen it after its decision. The marker must not end a
+/// transaction that has begun later.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct SeenLogEnd {
+    pub topic_id: Uuid,
+    pub leader_epoch: i32,
+    pub end_offset: i64,
 }
 
 /// The results of a [`WriteTxnMarkersRequest`].

@@ -99,15 +99,16 @@ impl Controller {
     /// Returns whether any had arrived; the quorum must then make a turn.
     pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: CurrentTime) -> bool {
         let has_any = !self.waiting.signs_of_life.is_empty();
-        while let Some((ticket, request)) = self.waiting.signs_of_life.pop_front() {
-            match self.answer_without_decision(&request, now).transpose() {
+        while let Some(waiting) = self.waiting.signs_of_life.pop_front() {
+            let ticket = waiting.ticket;
+            match self.answer_without_decision(&waiting.request, now).transpose() {
                 // Neither the answer to a report nor a refusal gives a lease.
                 Some(Ok(PendingResponse::Reply(reply))) => {
                     effects.answers.push((ticket, Ok(ControllerResponse::Change(reply))));
                 }
                 Some(Err(refused)) => effects.answers.push((ticket, Err(refused))),
                 Some(Ok(outcome)) => self.unconfirmed.hold(&mut self.quorum, PendingRequest { ticket, outcome }),
-                None => self.waiting.of_nodes.push_back((ticket, request)),
+                None => self.waiting.of_nodes.push_back(waiting),
             }
         }
         has_any

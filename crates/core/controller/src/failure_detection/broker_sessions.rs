@@ -128,11 +128,15 @@ impl BrokerSessions {
         }
         (session.last_heartbeat, session.applied) = (now, heartbeat.applied);
         let wants_out = heartbeat.wants_fence || heartbeat.wants_shut_down;
+        // A broker of Ottla wants a fence only until it is ready, so a heartbeat that would end its service is a late
+        // one. The controller's own broker can be in service before it is ready, and sends nothing over the network.
+        let is_ottla = image.broker(heartbeat.broker).is_some_and(|broker| broker.is_ottla());
+        let ends_service = heartbeat.wants_fence && (!is_ottla || heartbeat.broker == self.own);
         match state_of(image, heartbeat.broker) {
             // The epoch is the offset of the registration. A broker that has applied it knows its partitions (KIP-631).
             BrokerState::Fenced if !wants_out && heartbeat.applied.0 >= heartbeat.epoch => BrokerTransition::Unfence,
             BrokerState::Serving if heartbeat.wants_shut_down => BrokerTransition::BeginShutDown,
-            BrokerState::Serving | BrokerState::ShuttingDown if heartbeat.wants_fence => BrokerTransition::Fence,
+            BrokerState::Serving | BrokerState::ShuttingDown if ends_service => BrokerTransition::Fence,
             // The broker ends when it reads the answer, so nobody should wait until its session expires.
             BrokerState::ShuttingDown
                 if heartbeat.wants_shut_down && self.all_know_new_leaders(image, heartbeat.broker) =>

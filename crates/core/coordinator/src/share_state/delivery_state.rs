@@ -75,14 +75,14 @@ impl StateBatch {
     }
 }
 
-/// Converts a start offset from the form that it has in messages and records, where -1 stands for none.
-pub fn decode_start(encoded: i64) -> Option<Offset> {
+/// Converts an offset from the form that it has in messages and records, where -1 stands for none.
+pub fn decode_offset(encoded: i64) -> Option<Offset> {
     (encoded >= 0).then_some(Offset(encoded))
 }
 
-/// Returns a start offset in the form that it has in messages and records, where -1 stands for none.
-pub fn encode_start(start: Option<Offset>) -> i64 {
-    start.map_or(-1, |start| start.0)
+/// Returns an offset in the form that it has in messages and records, where -1 stands for none.
+pub fn encode_offset(offset: Option<Offset>) -> i64 {
+    offset.map_or(-1, |offset| offset.0)
 }
 
 /// The stored state of a share partition, as its leader reads it.

@@ -14,13 +14,18 @@ pub enum StateOperation {
         state_epoch: i32,
         /// The start offset; `None` lets the leader of the partition choose it.
         start: Option<Offset>,
+        /// The `log_end` of a summary that the sender has read just before; `None` if the operation can't be late.
+        seen: Option<Offset>,
     },
     /// Returns the state to a leader of the partition, and fences those with older epochs (ReadShareGroupState).
     Read(LeaderEpoch),
     /// Changes the state (WriteShareGroupState).
     Write(StateUpdate),
     /// Removes the state (DeleteShareGroupState).
-    Delete,
+    Delete {
+        /// The `log_end` of a summary that the sender has read just before; `None` if the operation can't be late.
+        seen: Option<Offset>,
+    },
     /// Returns the state without its ranges (ReadShareGroupStateSummary).
     Summary,
 }
@@ -33,7 +38,11 @@ pub enum StateOutcome {
     /// The result of [`StateOperation::Read`].
     State(StoredState),
     /// The result of [`StateOperation::Summary`].
-    Summary(StateSummary),
+    Summary {
+        summary: StateSummary,
+        /// The end of the share coordinator's log; `None` if the coordinator doesn't tell it.
+        log_end: Option<Offset>,
+    },
 }
 
 impl StateOperation {

@@ -5,7 +5,7 @@ use record::{LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use wire::messages::read_share_group_state::StateBatch as EncodedBatch;
 use wire::{Array, Message, Reader};
 
-use super::delivery_state::{StateBatch, decode_start, encode_start};
+use super::delivery_state::{StateBatch, decode_offset, encode_offset};
 use super::key::SharePartitionKey;
 use crate::records::key_and_value::{EncodedOffsetsRecordValue, flexible, record};
 use crate::records::{DecodeError, EncodedRecord, StoredRecord};
@@ -111,7 +111,7 @@ fn encode_snapshot(snapshot: &ShareSnapshot) -> Vec<u8> {
         snapshot_epoch: content.snapshot_epoch,
         state_epoch: snapshot.state_epoch,
         leader_epoch: content.leader_epoch.0,
-        start_offset: encode_start(content.start),
+        start_offset: encode_offset(content.start),
         delivery_complete_count: content.delivery_complete_count,
         create_timestamp: snapshot.created_at.0,
         write_timestamp: snapshot.written_at.0,
@@ -125,7 +125,7 @@ fn encode_update(update: &ShareUpdate) -> Vec<u8> {
     let schema = ShareUpdateSchema {
         snapshot_epoch: update.snapshot_epoch,
         leader_epoch: update.leader_epoch.0,
-        start_offset: encode_start(update.start),
+        start_offset: encode_offset(update.start),
         delivery_complete_count: update.delivery_complete_count,
         state_batches: update.batches.iter().map(StateBatch::encode).collect(),
         log_epoch: update.log_epoch.0,
@@ -169,7 +169,7 @@ fn decode_update(schema: ShareUpdateSchema<'_>) -> ShareUpdate {
     ShareUpdate {
         snapshot_epoch: schema.snapshot_epoch,
         leader_epoch: LeaderEpoch(schema.leader_epoch),
-        start: decode_start(schema.start_offset),
+        start: decode_offset(schema.start_offset),
         delivery_complete_count: schema.delivery_complete_count,
         // Offsets in no range are available. So records in an unknown state are delivered again, and not lost.
         batches: schema.state_batches.iter().filter_map(|batch| StateBatch::decode(&batch)).collect(),

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use config_types::share_state::Settings;
 use metadata::Image;
+use metadata::late_requests::RecentChanges;
 use record::{LeaderEpoch, Offset, ProducerId, TopicId, TransactionResult};
 use wire::{ErrorCode, KafkaError};
 
@@ -28,32 +29,50 @@ pub struct ShareStates {
     partitions: BTreeMap<SharePartitionKey, PartitionState>,
     /// The reason why a record of the log could not be read; `None` if all were.
     unreadable: Option<DecodeError>,
+    /// The latest initializations and deletions; `None` before the first operation.
+    recent_changes: Option<RecentChanges<SharePartitionKey>>,
 }
 
 impl ShareStates {
-    /// Carries out an operation on a share partition.
+    /// Carries out an operation on a share partition. The log of the shard ends at `log_end`.
     ///
     /// # Errors
     /// Kafka's errors: FENCED_LEADER_EPOCH and FENCED_STATE_EPOCH for an old epoch, INVALID_REQUEST for a negative
-    /// partition or a read or write before the initialization, and UNKNOWN_TOPIC_OR_PARTITION. Nothing has changed.
+    /// partition or a read or write before the initialization, and UNKNOWN_TOPIC_OR_PARTITION. An operation that comes
+    /// after a later initialization or deletion gets COORDINATOR_NOT_AVAILABLE. Nothing has changed.
     pub fn run(
         &mut self,
         step: &mut ShareStateStep<'_>,
         key: &SharePartitionKey,
         operation: &StateOperation,
+        log_end: Offset,
     ) -> Result<StateOutcome, KafkaError> {
         if key.partition.0 < 0 {
             return Err(KafkaError::new(ErrorCode::INVALID_REQUEST, "The partition id cannot be a negative number."));
         }
+        let recent_changes = self.recent_changes.get_or_insert_with(|| RecentChanges::new(log_end));
+        // A late copy of either would wipe out the progress that the group has made since (ADR 57).
+        if let StateOperation::Initialize { seen: Some(seen), .. } | StateOperation::Delete { seen: Some(seen) } =
+            operation
+            && recent_changes.has_changed_since(key, *seen)
+        {
+            let text = "The state has changed since the request was sent.";
+            return Err(KafkaError::new(ErrorCode::COORDINATOR_NOT_AVAILABLE, text));
+        }
+
         match operation {
-            StateOperation::Initialize { state_epoch, start } => self.initialize(step, key, *state_epoch, *start)?,
+            StateOperation::Initialize { state_epoch, start, .. } => {
+                self.initialize(step, key, *state_epoch, *start)?;
+                self.note_change(key, log_end);
+            }
             StateOperation::Read(epoch) => return self.read(step, key, *epoch).map(StateOutcome::State),
             StateOperation::Write(update) => self.write(step, key, update)?,
-            StateOperation::Delete => self.delete(step, key)?,
+            StateOperation::Delete { .. } => self.delete(step, key, log_end)?,
             StateOperation::Summary => {
                 check_exists(step.image, key)?;
                 let stored = self.partitions.get(key).map(PartitionState::summary);
-                return Ok(StateOutcome::Summary(stored.unwrap_or_else(|| PartitionState::default().summary())));
+                let summary = stored.unwrap_or_else(|| PartitionState::default().summary());
+                return Ok(StateOutcome::Summary { summary, log_end: Some(log_end) });
             }
         }
         Ok(StateOutcome::Done)
@@ -127,10 +146,21 @@ impl ShareStates {
 
     /// Removes the state also if its topic is gone, unlike Kafka. Nothing else would, if the topic was deleted while
     /// the shard had no coordinator.
-    fn delete(&mut self, step: &mut ShareStateStep<'_>, key: &SharePartitionKey) -> Result<(), ErrorCode> {
+    fn delete(
+        &mut self,
+        step: &mut ShareStateStep<'_>,
+        key: &SharePartitionKey,
+        log_end: Offset,
+    ) -> Result<(), ErrorCode> {
         let Some((key, _)) = self.partitions.remove_entry(key) else { return check_exists(step.image, key) };
+        self.note_change(&key, log_end);
         step.write(ShareStateRecord::Snapshot(key, None));
         Ok(())
+    }
+
+    /// Notes that the record at `offset` replaces or removes the state of a share partition.
+    fn note_change(&mut self, key: &SharePartitionKey, offset: Offset) {
+        self.recent_changes.as_mut().expect("each operation creates them").note([key.clone()], offset);
     }
 }
 
@@ -141,7 +171,7 @@ impl CoordinatorStateMachine for ShareStates {
     const CONTENT: &'static str = "share partitions";
 
     fn create(settings: Arc<Settings>) -> ShareStates {
-        ShareStates { settings, partitions: BTreeMap::new(), unreadable: None }
+        ShareStates { settings, partitions: BTreeMap::new(), unreadable: None, recent_changes: None }
     }
 
     fn configure(&mut self, settings: Arc<Settings>) {

@@ -67,11 +67,12 @@ impl Fixture {
     }
 
     fn run(&mut self, partition: i32, operation: StateOperation) -> Result<StateOutcome, ErrorCode> {
-        self.step(|states, step| states.run(step, &key(partition), &operation)).map_err(|error| error.code)
+        let log_end = Offset(self.log.len() as i64);
+        self.step(|states, step| states.run(step, &key(partition), &operation, log_end)).map_err(|error| error.code)
     }
 
     fn initialize(&mut self, partition: i32, state_epoch: i32) -> Result<StateOutcome, ErrorCode> {
-        self.run(partition, StateOperation::Initialize { state_epoch, start: None })
+        self.run(partition, StateOperation::Initialize { state_epoch, start: None, seen: None })
     }
 
     fn read(&mut self, partition: i32, leader_epoch: i32) -> Result<StoredState, ErrorCode> {
@@ -109,7 +110,7 @@ fn write((state_epoch, leader_epoch): (i32, i32), start: i64, batches: &[StateBa
     StateOperation::Write(StateUpdate {
         state_epoch,
         leader_epoch: LeaderEpoch(leader_epoch),
-        start: decode_start(start),
+        start: decode_offset(start),
         delivery_complete_count: 3,
         batches: batches.to_vec(),
         log_epoch: LeaderEpoch::NONE,
@@ -124,7 +125,7 @@ fn stored(state_epoch: i32, start: Option<Offset>, batches: Vec<StateBatch>) -> 
 fn the_log_epoch_outlasts_reads_and_late_writes_but_not_a_write_without_one() {
     for updates_per_snapshot in [0, 500] {
         let mut shard = given(updates_per_snapshot);
-        shard.run(0, StateOperation::Initialize { state_epoch: 1, start: Some(Offset(0)) }).unwrap();
+        shard.run(0, StateOperation::Initialize { state_epoch: 1, start: Some(Offset(0)), seen: None }).unwrap();
         for (leader_epoch, (written, expected)) in (1..).zip([(4, 4), (3, 4), (-1, -1)]) {
             let StateOperation::Write(update) = write((1, -1), 5, &[]) else { unreachable!() };
             shard.run(0, StateOperation::Write(StateUpdate { log_epoch: LeaderEpoch(written), ..update })).unwrap();
@@ -139,12 +140,12 @@ fn the_log_epoch_outlasts_reads_and_late_writes_but_not_a_write_without_one() {
 fn the_records_are_those_of_apache_kafka_byte_for_byte() {
     let mut shard = given(500);
     let batches = [batch(10, 11, Available, 2), batch(12, 14, Archived, 5)];
-    shard.run(0, StateOperation::Initialize { state_epoch: 3, start: Some(Offset(7)) }).unwrap();
+    shard.run(0, StateOperation::Initialize { state_epoch: 3, start: Some(Offset(7)), seen: None }).unwrap();
     shard.read(0, 5).unwrap();
     shard.run(0, write((3, 5), 10, &batches)).unwrap();
     shard.restart();
     assert_eq!(shard.read(0, 5), Ok(stored(3, Some(Offset(10)), batches.into())));
-    shard.run(0, StateOperation::Delete).unwrap();
+    shard.run(0, StateOperation::Delete { seen: None }).unwrap();
     let bytes = |hex: &str| (0..hex.len() / 2).map(|at| u8::from_str_radix(&hex[2 * at..][..2], 16).unwrap()).collect();
     assert_eq!(
         shard.log,
@@ -208,8 +209,8 @@ fn state_goes_only_when_somebody_deletes_it_or_its_topic() {
     shard.step(|states, step| states.topics_deleted(step, &[("t".into(), Uuid([8; 16]))]));
     assert_eq!(shard.states.counts().0, 2, "metadata that lacks the topic removes nothing");
 
-    shard.run(0, StateOperation::Delete).unwrap();
-    assert_eq!(shard.run(0, StateOperation::Delete), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+    shard.run(0, StateOperation::Delete { seen: None }).unwrap();
+    assert_eq!(shard.run(0, StateOperation::Delete { seen: None }), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     shard.restart();
     assert_eq!(shard.states.counts().0, 1);
     shard.step(|states, step| states.topics_deleted(step, &[("t".into(), TOPIC)]));
@@ -246,7 +247,8 @@ fn the_bytes_written_for_each_write_do_not_grow_with_the_stored_ranges() {
 
 #[test]
 fn only_writes_in_the_same_epochs_are_combined() {
-    let all = [write((1, 1), 0, &[]), write((1, 1), -1, &[]), write((1, 2), 0, &[]), StateOperation::Delete];
+    let all =
+        [write((1, 1), 0, &[]), write((1, 1), -1, &[]), write((1, 2), 0, &[]), StateOperation::Delete { seen: None }];
     let counts = [0, 2, 3].map(|from| StateOperation::combine(all[from..].iter()).unwrap().1);
     assert_eq!(counts, [2, 1, 1]);
 }
@@ -257,7 +259,7 @@ struct Model(Option<Offset>, BTreeMap<i64, (i16, DeliveryState)>);
 
 impl Model {
     fn write(&mut self, start: i64, batches: &[StateBatch]) {
-        self.0 = self.0.max(decode_start(start));
+        self.0 = self.0.max(decode_offset(start));
         for batch in batches {
             for offset in batch.first.0..=batch.last.0 {
                 let progress = (batch.delivery_count, batch.state);
@@ -326,4 +328,28 @@ proptest! {
         shard.restart();
         shard.prune();
     }
+}
+
+#[test]
+fn a_late_initialization_or_deletion_changes_nothing() {
+    let initialize = |seen| StateOperation::Initialize { state_epoch: 1, start: Some(Offset(0)), seen };
+    let delete = |seen| StateOperation::Delete { seen };
+    let log_end = |shard: &mut Fixture| match shard.run(0, StateOperation::Summary) {
+        Ok(StateOutcome::Summary { log_end, .. }) => log_end,
+        other => panic!("{other:?}"),
+    };
+    let mut shard = given(500);
+    let empty = log_end(&mut shard);
+    shard.initialize(1, 1).unwrap();
+    shard.run(0, initialize(empty)).unwrap();
+    assert_eq!(shard.run(0, initialize(empty)), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+
+    let initialized = log_end(&mut shard);
+    shard.run(0, delete(initialized)).unwrap();
+    assert_eq!(shard.run(0, initialize(initialized)), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+
+    shard.initialize(0, 1).unwrap();
+    shard.restart();
+    assert_eq!(shard.run(0, delete(initialized)), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
+    assert!(shard.read(0, 0).is_ok());
 }

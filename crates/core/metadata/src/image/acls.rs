@@ -35,6 +35,11 @@ impl Acls {
         self.by_id.iter().filter_map(|(id, entry)| Some((*id, entry.acl.as_ref()?)))
     }
 
+    /// Returns the ACL with this id; `None` if there is none, or if this software doesn't know it.
+    pub fn by_id(&self, id: Uuid) -> Option<&Arc<Acl>> {
+        self.by_id.get(&id)?.acl.as_ref()
+    }
+
     /// Returns the ACLs that `filter` selects, with their ids. A filter with a type and a name looks at no others.
     pub fn matching(&self, filter: &AclFilter) -> Vec<(Uuid, &Arc<Acl>)> {
         let is_match = |(_, acl): &(Uuid, &Arc<Acl>)| filter.matches(acl);

@@ -43,7 +43,7 @@ impl Log {
         epoch: LeaderEpoch,
         now: Timestamp,
     ) -> Result<Offset, EndTransactionError> {
-        self.producers.check_end(end)?;
+        self.producers.check_end(end, epoch)?;
         let bytes = end.marker.to_batch_from(end.base_timestamp, end.producer_id, end.producer_epoch, now);
         let batch = ProducedBatch::of_broker(&Batch::parse(&bytes).expect("the batch was just built"));
         // A repeated marker says nothing about the next transaction, which may be about to begin.

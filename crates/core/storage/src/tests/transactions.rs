@@ -14,7 +14,8 @@ use record::{ProducerEpoch, ProducerId, ReplicatedBatches, Timestamp, Transactio
 use super::support::*;
 use crate::producers::SequenceError;
 use crate::{
-    AppendOutcome, EndTransactionError, LastShutdown, Log, LogConfig, LogReader, StaleMarkerError, TransactionEnd,
+    AppendOutcome, EndTransactionError, LastShutdown, Log, LogConfig, LogReader, SeenLogEnd, StaleMarkerError,
+    TransactionEnd,
 };
 
 pub(crate) fn transactional(id: i64, sequence: i32) -> Vec<u8> {
@@ -32,6 +33,7 @@ pub(crate) fn end(id: i64, result: TransactionResult) -> TransactionEnd {
         marker,
         has_own_epoch: false,
         base_timestamp: Timestamp::NONE,
+        seen_end: None,
     }
 }
 
@@ -224,8 +226,14 @@ fn a_repeated_marker_does_not_stop_the_next_transaction() {
     append(&mut log, &[transactional(1, 0)]);
     let marker = TransactionMarker { result: TransactionResult::Commit, coordinator_epoch: 3 };
     let (producer_id, producer_epoch) = (ProducerId(1), ProducerEpoch(1));
-    let end =
-        TransactionEnd { producer_id, producer_epoch, marker, has_own_epoch: true, base_timestamp: Timestamp::NONE };
+    let end = TransactionEnd {
+        producer_id,
+        producer_epoch,
+        marker,
+        has_own_epoch: true,
+        base_timestamp: Timestamp::NONE,
+        seen_end: None,
+    };
     log.end_transaction(&end, EPOCH, NOW).unwrap();
     let next = log.begin_verification(producer_id, producer_epoch, 0, NOW).unwrap().unwrap();
     log.end_transaction(&end, EPOCH, NOW).unwrap();
@@ -249,6 +257,26 @@ fn a_late_copy_of_a_batch_does_not_stop_the_next_transaction() {
     );
     verify_transaction(&mut log, 1, 1);
     append(&mut log, &[transactional(1, 1)]);
+}
+
+#[test]
+fn a_marker_ends_no_transaction_that_began_after_its_coordinator_looked() {
+    let mut log = create(&SimDisk::new(), small());
+    verify_transaction(&mut log, 1, 0);
+    append(&mut log, &[transactional(1, 0)]);
+    let abort = |leader_epoch, offset| {
+        let seen_end = Some(SeenLogEnd { leader_epoch, offset: Offset(offset) });
+        TransactionEnd { seen_end, ..end(1, TransactionResult::Abort) }
+    };
+    log.end_transaction(&abort(EPOCH, 1), EPOCH, NOW).unwrap();
+    verify_transaction(&mut log, 1, 1);
+    append(&mut log, &[transactional(1, 1)]);
+
+    for late in [abort(EPOCH, 1), abort(EPOCH, 2), abort(record::LeaderEpoch(EPOCH.0 - 1), 3)] {
+        let refused = log.end_transaction(&late, EPOCH, NOW);
+        assert!(matches!(refused, Err(EndTransactionError::Stale(StaleMarkerError::Late { .. }))), "{late:?}");
+    }
+    assert_eq!(log.end_transaction(&abort(EPOCH, 3), EPOCH, NOW).unwrap(), Offset(3));
 }
 
 #[test]

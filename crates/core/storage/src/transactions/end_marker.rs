@@ -1,6 +1,6 @@
 //! The end of a transaction, as its coordinator sends it to the partitions.
 
-use record::{ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
+use record::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
 /// The end of a producer's transaction, as its coordinator has decided it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +15,16 @@ pub struct TransactionEnd {
     pub has_own_epoch: bool,
     /// The base timestamp that all markers of the transaction get; [`Timestamp::NONE`] if they have none in common.
     pub base_timestamp: Timestamp,
+    /// The end of this log as the coordinator has seen it after its decision; `None` if it has not looked. Without an
+    /// epoch for each transaction, nothing else tells a late copy of the marker from that of the next transaction.
+    pub seen_end: Option<SeenLogEnd>,
+}
+
+/// The end of a log at one time, with the leader epoch in which that offset has its meaning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SeenLogEnd {
+    pub leader_epoch: LeaderEpoch,
+    pub offset: Offset,
 }
 
 /// The reason why the end of a transaction is too late for a log.
@@ -28,6 +38,9 @@ pub enum StaleMarkerError {
         /// The newest epoch of the producer in the log.
         current: ProducerEpoch,
     },
+    /// The producer's open transaction may have begun after the marker was sent.
+    #[error("producer {producer_id} may have begun its next transaction since the marker was sent")]
+    Late { producer_id: ProducerId },
     /// A newer coordinator has already written markers for the producer.
     #[error("the marker is from coordinator epoch {epoch}, but the log has one from epoch {current}")]
     Coordinator {

@@ -2,10 +2,11 @@
 
 use controller::{ProbeResult, Request, StallReport};
 use quorum::MemberId;
-use record::BrokerId;
+use record::{BrokerId, Offset};
 
 use super::reply::ControllerReply;
 use super::requester::present_user;
+use super::seen_offset::seen_offset;
 
 /// An order to the thread `controller`.
 pub enum ControllerCommand {
@@ -15,6 +16,8 @@ pub enum ControllerCommand {
         request: Request,
         /// The principal that has sent the request; `None` for a request of a node.
         user: Option<String>,
+        /// The end of the metadata log as another node has seen it before it sent the request; `None` if unknown.
+        seen: Option<Offset>,
         /// The channel for the reply.
         answered: ControllerReply,
     },
@@ -44,7 +47,7 @@ pub enum ControllerCommand {
 impl ControllerCommand {
     /// Returns the order for a request of the user for which the present task works.
     pub(super) fn request(request: Request, answered: ControllerReply) -> ControllerCommand {
-        ControllerCommand::Request { request, user: present_user(), answered }
+        ControllerCommand::Request { request, user: present_user(), seen: seen_offset(), answered }
     }
 }
 

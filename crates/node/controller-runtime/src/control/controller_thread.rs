@@ -18,7 +18,7 @@ use metadata::events::Event;
 use metadata::records::UserScramCredentialRecord;
 use metadata::{Broker, LogEnd, MetadataOp, Reply, VoterEndpoint};
 use metrics::{Metrics, ThreadExitFlagGuard};
-use record::BrokerId;
+use record::{BrokerId, Offset};
 use replica_runtime::hosting::LogsLoadedFlag;
 use replica_runtime::log_dirs::LogDirs;
 use security::authentication::ScramUser;
@@ -289,10 +289,10 @@ impl ControllerLoop {
     fn take(&mut self, order: ControllerCommand) -> ControlFlow<()> {
         let now = self.driver.now();
         match order {
-            ControllerCommand::Request { request, user, answered } => self.request(request, user, answered),
+            ControllerCommand::Request { request, user, seen, answered } => self.request(request, user, seen, answered),
             ControllerCommand::AllocateProducerIds { answered } => {
                 let intent = self.producer_ids_intent();
-                self.request(Request::Change(intent), None, answered);
+                self.request(Request::Change(intent), None, None, answered);
             }
             ControllerCommand::Received(message) => {
                 if let Err(error) = self.driver.controller.receive(*message, now) {
@@ -330,7 +330,7 @@ impl ControllerLoop {
         }
     }
 
-    fn request(&mut self, request: Request, user: Option<String>, answered: ControllerReply) {
+    fn request(&mut self, request: Request, user: Option<String>, seen: Option<Offset>, answered: ControllerReply) {
         if let Err(error) = self.check(&request) {
             self.answer(vec![(answered, Err(error))]);
             return;
@@ -338,7 +338,10 @@ impl ControllerLoop {
         let ticket = ControllerRequestId(self.next_ticket);
         self.next_ticket += 1;
         self.waiting.insert(ticket, (answered, user));
-        self.driver.controller.request(ticket, request);
+        match seen {
+            Some(seen) => self.driver.controller.request_after(seen, ticket, request),
+            None => self.driver.controller.request(ticket, request),
+        }
     }
 
     fn check(&self, request: &Request) -> Result<(), ControllerCommandError> {
@@ -471,7 +474,7 @@ fn needs_hosting(answer: &ControllerAnswer) -> bool {
             ControllerResponse::Change(Reply::ReportLogDirs | Reply::AllocateProducerIds(_))
             | ControllerResponse::Sizes,
         )
-        | Err(ControllerCommandError::NotController) => false,
+        | Err(ControllerCommandError::NotController | ControllerCommandError::Late) => false,
         _ => true,
     }
 }

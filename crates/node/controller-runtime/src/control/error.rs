@@ -24,6 +24,10 @@ pub enum ControllerCommandError {
     /// Another node is the active controller, which alone changes the cluster metadata. Clients retry.
     #[error("this node is not the active controller")]
     NotController,
+    /// The request of another node has come after a change of what it would change. That node repeats it, unless it has
+    /// given it up.
+    #[error("the metadata has changed since the request was sent")]
+    Late,
     /// Too many changes to the cluster metadata are waiting. Clients retry.
     #[error("too many changes to the cluster metadata are waiting")]
     Busy,
@@ -42,6 +46,7 @@ impl From<RequestError> for ControllerCommandError {
         match refused {
             RequestError::Refusal(refusal) => ControllerCommandError::Refused(refusal),
             RequestError::NotController => ControllerCommandError::NotController,
+            RequestError::Late => ControllerCommandError::Late,
             RequestError::StorageFull => ControllerCommandError::DiskFull,
             RequestError::NotCommitted(reason) => ControllerCommandError::Failed(reason),
         }
@@ -66,9 +71,10 @@ impl ControllerCommandError {
             ControllerCommandError::TimedOut => ErrorCode::REQUEST_TIMED_OUT,
             ControllerCommandError::Cordoned => ErrorCode::INVALID_REPLICATION_FACTOR,
             // Kafka's clients retry after this code.
-            ControllerCommandError::NotController | ControllerCommandError::Busy | ControllerCommandError::Stopping => {
-                ErrorCode::NOT_CONTROLLER
-            }
+            ControllerCommandError::NotController
+            | ControllerCommandError::Late
+            | ControllerCommandError::Busy
+            | ControllerCommandError::Stopping => ErrorCode::NOT_CONTROLLER,
         }
     }
 }

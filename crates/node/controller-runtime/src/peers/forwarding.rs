@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use access::Principal;
 use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
-use net::outgoing::{Connection, Link, Links, ResponseFrame};
+use net::outgoing::{CallError, Connection, Link, Links, ResponseFrame};
 use record::BrokerId;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
+use wire::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use wire::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -64,7 +65,7 @@ impl Peers {
         };
         let deadline = Instant::now() + self.0.client_timeout;
         loop {
-            if let Some(response) = self.call_one(&self.running().forwarding, &envelope, deadline).await
+            if let Some(response) = self.call_unless_late(&self.running().forwarding, &envelope, deadline).await
                 && let Ok(response) = response.read::<EnvelopeResponse<'_>>()
             {
                 match (response.error_code, response.response_data) {
@@ -120,7 +121,7 @@ impl Peers {
         };
         let deadline = Instant::now() + self.0.client_timeout;
         loop {
-            if let Some(response) = self.call_one(&self.running().forwarding, &request, deadline).await
+            if let Some(response) = self.call_unless_late(&self.running().forwarding, &request, deadline).await
                 && let Ok(response) = response.read::<CreateTopicsResponse<'_>>()
                 && response.topics.iter().all(|topic| topic.error_code != ErrorCode::NOT_CONTROLLER)
             {
@@ -142,7 +143,7 @@ impl Peers {
     ) -> Result<T, ErrorCode> {
         let deadline = Instant::now() + self.0.client_timeout;
         loop {
-            let response = self.call_one(&self.running().forwarding, request, deadline).await;
+            let response = self.call_unless_late(&self.running().forwarding, request, deadline).await;
             if let Some(result) = response.as_ref().and_then(&result) {
                 return Ok(result);
             }
@@ -151,13 +152,23 @@ impl Peers {
     }
 
     /// Sends a request of this broker to the active controller, once there is one. Returns `None` if the controller
-    /// can't be reached, or if there is none before `deadline`.
+    /// can't be reached, or if there is none before `deadline`. The request must be harmless at any later time.
     pub(super) async fn call_active<'q, Q: Request + Message<'q>>(
         &self,
         request: &Q,
         deadline: Instant,
     ) -> Option<ResponseFrame> {
         self.call_one(&self.running().controllers, request, deadline).await
+    }
+
+    /// Sends a request like [`Peers::call_active`], which the controller refuses with NOT_CONTROLLER if it comes after
+    /// another change of what it would change.
+    pub(super) async fn call_active_unless_late<'q, Q: Request + Message<'q>>(
+        &self,
+        request: &Q,
+        deadline: Instant,
+    ) -> Option<ResponseFrame> {
+        self.call_unless_late(&self.running().controllers, request, deadline).await
     }
 
     /// Returns the connection for heartbeats to the active controller; `None` like [`Peers::call_active`].
@@ -175,11 +186,41 @@ impl Peers {
     ) -> Option<ResponseFrame> {
         let link = self.link_to_active(links, deadline).await?;
         let connection = timeout_at(deadline, link.connection()).await.ok()?.ok()?;
-        // ApiVersions doesn't list Ottla's own APIs.
-        match Q::API_KEY.0 > ApiKey::OWN_FROM {
-            true => timeout_at(deadline, connection.call_unlisted(request)).await.ok()?.ok(),
-            false => timeout_at(deadline, connection.call(request)).await.ok()?.ok(),
-        }
+        let call = connection.call_in(version_of::<Q>(&connection)?, request, Duration::ZERO);
+        timeout_at(deadline, call).await.ok()?.ok()
+    }
+
+    /// Asks the active controller where its metadata log ends, and then sends `request` with that offset (ADR 57).
+    async fn call_unless_late<'q, Q: Request + Message<'q>>(
+        &self,
+        links: &Links,
+        request: &Q,
+        deadline: Instant,
+    ) -> Option<ResponseFrame> {
+        let link = self.link_to_active(links, deadline).await?;
+        let connection = timeout_at(deadline, link.connection()).await.ok()?.ok()?;
+        let version = version_of::<Q>(&connection)?;
+        let call = async {
+            match self.metadata_end(&connection).await? {
+                Some(seen) => connection.call_after(seen, version, request).await,
+                None => connection.call_in(version, request, Duration::ZERO).await,
+            }
+        };
+        timeout_at(deadline, call).await.ok()?.ok()
+    }
+
+    /// Returns the end of the metadata log at the controller behind `connection`; `None` if the controller is one of
+    /// Apache Kafka or of 0.41.0, which don't tell it.
+    async fn metadata_end(&self, connection: &Connection) -> Result<Option<i64>, CallError> {
+        let request = ApiVersionsRequest {
+            client_software_name: self.0.connect.software.into(),
+            client_software_version: env!("CARGO_PKG_VERSION").into(),
+            include_metadata_end: true,
+            ..Default::default()
+        };
+        let response = connection.call(&request).await?;
+        let end = response.read::<ApiVersionsResponse<'_>>()?.metadata_end_offset;
+        Ok((end >= 0).then_some(end))
     }
 
     async fn link_to_active(&self, links: &Links, deadline: Instant) -> Option<Arc<Link>> {
@@ -187,6 +228,15 @@ impl Peers {
         let known = timeout_at(deadline, active.wait_for(Option::is_some)).await.ok()?.ok()?.clone()?;
         links.get(known.node.0).ok()
     }
+}
+
+/// Returns the version in which a request of this type goes over `connection`; `None` if the controller has none.
+fn version_of<Q: Request>(connection: &Connection) -> Option<i16> {
+    // ApiVersions doesn't list Ottla's own APIs.
+    if Q::API_KEY.0 > ApiKey::OWN_FROM {
+        return Some(Q::VERSIONS.min);
+    }
+    connection.version_of::<Q>(i16::MAX).ok()
 }
 
 /// Returns the request for one topic, which has no assignments. It contains this broker's `defaults`, because those of

@@ -185,6 +185,7 @@ fn an_offset_for_an_ended_transaction_is_refused() {
                 marker,
                 has_own_epoch: true,
                 base_timestamp: Timestamp::NONE,
+                seen_end: None,
             })
             .unwrap();
     };

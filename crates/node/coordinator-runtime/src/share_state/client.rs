@@ -78,7 +78,7 @@ impl ShareStateClient {
         state_epoch: i32,
         start: Option<Offset>,
     ) -> impl Future<Output = Result<(), KafkaError>> + Send + use<> {
-        self.begin(key, StateOperation::Initialize { state_epoch, start }).done()
+        self.begin(key, StateOperation::Initialize { state_epoch, start, seen: None }).done()
     }
 
     /// Returns the state of a share partition, and fences the leaders before `leader_epoch`. Fails with INVALID_REQUEST
@@ -106,7 +106,7 @@ impl ShareStateClient {
 
     /// Removes the state of a share partition, if it has one.
     pub fn delete(&self, key: &SharePartitionKey) -> impl Future<Output = Result<(), KafkaError>> + Send + use<> {
-        self.begin(key, StateOperation::Delete).done()
+        self.begin(key, StateOperation::Delete { seen: None }).done()
     }
 
     /// Returns the state of a share partition without its ranges.
@@ -116,7 +116,9 @@ impl ShareStateClient {
     ) -> impl Future<Output = Result<StateSummary, KafkaError>> + Send + use<> {
         let call = self.begin(key, StateOperation::Summary);
         async move {
-            let StateOutcome::Summary(summary) = call.result().await? else { unreachable!("it asked for a summary") };
+            let StateOutcome::Summary { summary, .. } = call.result().await? else {
+                unreachable!("it asked for a summary")
+            };
             Ok(summary)
         }
     }
@@ -223,7 +225,7 @@ impl Router {
         // Apache Kafka stores any start offset, also one below that of a write which has overtaken this one.
         if is_repeated
             && let StateOperation::Write(update) = &mut operation
-            && let StateOutcome::Summary(stored) = self.send(key, StateOperation::Summary).await?
+            && let StateOutcome::Summary { summary: stored, .. } = self.send(key, StateOperation::Summary).await?
             && stored.start > update.start
         {
             (update.start, update.delivery_complete_count) = (stored.start, stored.delivery_complete_count);
@@ -239,9 +241,30 @@ impl Router {
         }
         match self.coordinator_of(key) {
             Some(broker) if broker == self.broker => self.local.run(key, &operation).committed().await?,
-            Some(broker) => self.remote.call(broker, key.clone(), operation).await,
+            Some(broker) => self.send_remote(broker, key, operation).await,
             None => Err(unavailable("The share coordinator has no leader.")),
         }
+    }
+
+    /// Sends an operation to another broker. One that replaces the state first asks where the coordinator's log ends, so
+    /// that the coordinator can refuse a late copy of it (ADR 57).
+    async fn send_remote(
+        &self,
+        broker: BrokerId,
+        key: &SharePartitionKey,
+        mut operation: StateOperation,
+    ) -> StateResult {
+        let is_deletion = matches!(operation, StateOperation::Delete { .. });
+        if let StateOperation::Initialize { seen, .. } | StateOperation::Delete { seen } = &mut operation {
+            match self.remote.call(broker, key.clone(), StateOperation::Summary).await {
+                Ok(StateOutcome::Summary { log_end, .. }) => *seen = log_end,
+                Ok(other) => unreachable!("it asked for a summary, and got {other:?}"),
+                // A topic that is gone has no summary, and never gets a new state.
+                Err(error) if is_deletion && !self.is_retriable(key, &Err(error.clone())) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        self.remote.call(broker, key.clone(), operation).await
     }
 
     fn coordinator_of(&self, key: &SharePartitionKey) -> Option<BrokerId> {

@@ -30,7 +30,10 @@ impl ShareCoordinators {
             if !matches!(operation, StateOperation::Summary) {
                 shard.check_writable()?;
             }
-            shard.run(Uuid::ZERO, |states, step| states.run(step, key, operation))
+            // The end is read under the lock of the shard, which all appends hold.
+            shard.run(Uuid::ZERO, |states, step| {
+                states.run(step, key, operation, shard.partition().reader().end().offset)
+            })
         });
         ran.unwrap_or_else(|code| CoordinatorStepResult { value: Err(code.into()), commit: None })
     }

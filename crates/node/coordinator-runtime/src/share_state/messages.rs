@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 
 use coordinator::share_state::{
-    SharePartitionKey, StateBatch, StateOperation, StateOutcome, StateSummary, StoredState, decode_start, encode_start,
+    SharePartitionKey, StateBatch, StateOperation, StateOutcome, StateSummary, StoredState, decode_offset,
+    encode_offset,
 };
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 use replica_runtime::broker_connections::BrokerConnections;
@@ -42,7 +43,7 @@ pub(super) async fn exchange(to: &BrokerConnections, broker: BrokerId, operation
         StateOperation::Initialize { .. } => initialize(to, broker, &key.group, operations).await,
         StateOperation::Read(_) => read(to, broker, &key.group, operations).await,
         StateOperation::Write(_) => write(to, broker, &key.group, operations).await,
-        StateOperation::Delete => delete(to, broker, &key.group, operations).await,
+        StateOperation::Delete { .. } => delete(to, broker, &key.group, operations).await,
         StateOperation::Summary => summary(to, broker, &key.group, operations).await,
     };
     results.unwrap_or_default()
@@ -50,8 +51,13 @@ pub(super) async fn exchange(to: &BrokerConnections, broker: BrokerId, operation
 
 async fn initialize(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &Operations<'_>) -> Option<Results> {
     let partition = |partition, operation: &StateOperation| {
-        let StateOperation::Initialize { state_epoch, start } = *operation else { return None };
-        Some(initialize::PartitionData { partition, state_epoch, start_offset: encode_start(start) })
+        let StateOperation::Initialize { state_epoch, start, seen } = *operation else { return None };
+        Some(initialize::PartitionData {
+            partition,
+            state_epoch,
+            start_offset: encode_offset(start),
+            seen_offset: encode_offset(seen),
+        })
     };
     let topics =
         by_topic(all, partition, |topic_id, partitions| initialize::InitializeStateData { topic_id, partitions });
@@ -70,7 +76,7 @@ async fn read(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &Op
     let response: read::ReadShareGroupStateResponse<'_> = frame.read().ok()?;
     results!(response, |found| StateOutcome::State(StoredState {
         state_epoch: found.state_epoch,
-        start: decode_start(found.start_offset),
+        start: decode_offset(found.start_offset),
         batches: found.state_batches.iter().filter_map(|batch| StateBatch::decode(&batch)).collect(),
         log_epoch: LeaderEpoch(found.log_epoch),
     }))
@@ -83,7 +89,7 @@ async fn write(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &O
             partition,
             state_epoch: update.state_epoch,
             leader_epoch: update.leader_epoch.0,
-            start_offset: encode_start(update.start),
+            start_offset: encode_offset(update.start),
             delivery_complete_count: update.delivery_complete_count,
             state_batches: update.batches.iter().map(StateBatch::encode).collect(),
             log_epoch: update.log_epoch.0,
@@ -96,7 +102,10 @@ async fn write(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &O
 }
 
 async fn delete(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &Operations<'_>) -> Option<Results> {
-    let partition = |partition, _: &StateOperation| Some(delete::PartitionData { partition });
+    let partition = |partition, operation: &StateOperation| {
+        let StateOperation::Delete { seen } = *operation else { return None };
+        Some(delete::PartitionData { partition, seen_offset: encode_offset(seen) })
+    };
     let topics = by_topic(all, partition, |topic_id, partitions| delete::DeleteStateData { topic_id, partitions });
     let frame = to.call(broker, &delete::DeleteShareGroupStateRequest { group_id, topics }).await?;
     let response: delete::DeleteShareGroupStateResponse<'_> = frame.read().ok()?;
@@ -107,14 +116,19 @@ async fn summary(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: 
     let partition = |partition, _: &StateOperation| Some(summary::PartitionData { partition, leader_epoch: -1 });
     let topics =
         by_topic(all, partition, |topic_id, partitions| summary::ReadStateSummaryData { topic_id, partitions });
-    let frame = to.call(broker, &summary::ReadShareGroupStateSummaryRequest { group_id, topics }).await?;
+    let frame = to
+        .call(broker, &summary::ReadShareGroupStateSummaryRequest { group_id, topics, include_log_end: true })
+        .await?;
     let response: summary::ReadShareGroupStateSummaryResponse<'_> = frame.read().ok()?;
-    results!(response, |found| StateOutcome::Summary(StateSummary {
-        state_epoch: found.state_epoch,
-        leader_epoch: LeaderEpoch(found.leader_epoch),
-        start: decode_start(found.start_offset),
-        delivery_complete_count: found.delivery_complete_count,
-    }))
+    results!(response, |found| StateOutcome::Summary {
+        summary: StateSummary {
+            state_epoch: found.state_epoch,
+            leader_epoch: LeaderEpoch(found.leader_epoch),
+            start: decode_offset(found.start_offset),
+            delivery_complete_count: found.delivery_complete_count,
+        },
+        log_end: decode_offset(found.log_end_offset),
+    })
 }
 
 /// Returns the topics of a request. `partition` encodes one operation, and `topic` those of one topic.

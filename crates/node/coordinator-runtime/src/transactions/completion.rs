@@ -13,11 +13,9 @@ use replica_runtime::view::View;
 use storage::TransactionEnd;
 use tokio::time::sleep;
 use wire::ErrorCode;
-use wire::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
-};
 
-use super::markers::mark;
+use super::markers::{is_done, mark};
+use super::remote_markers::RemoteMarkers;
 use super::{TransactionCoordinators, TransactionShard};
 
 /// The pause before partitions without a marker are tried again. It doubles up to [`PAUSE_MAX`].
@@ -81,6 +79,7 @@ impl TransactionCompletion {
             marker: TransactionMarker { result, coordinator_epoch },
             has_own_epoch,
             base_timestamp: if needs_base { Timestamp(started_at.0 - 1) } else { Timestamp::NONE },
+            seen_end: None,
         };
         self.wait_for_acceptance().await;
         let mut left = match self.revived {
@@ -197,8 +196,18 @@ impl TransactionCompletion {
             }
         }
         // The requests leave before the local markers are awaited, so that all partitions replicate at the same time.
-        let asked: Vec<_> =
-            elsewhere.into_iter().map(|(leader, partitions)| self.ask(leader, *end, partitions)).collect();
+        let mut asked = Vec::new();
+        for (leader, partitions) in elsewhere {
+            let markers = RemoteMarkers {
+                connections: Arc::clone(self.coordinators.marker_connections.of(end.producer_id)),
+                image: Arc::clone(view.image()),
+                coordinator: self.coordinators.broker,
+                leader,
+                end: *end,
+                partitions,
+            };
+            asked.push(tokio::spawn(markers.write()));
+        }
         for (topic, index, marked) in here {
             let result = match marked {
                 Ok(marked) => marked.committed().await,
@@ -215,54 +224,6 @@ impl TransactionCompletion {
         }
         done
     }
-
-    /// Has another broker write the markers of the partitions that it leads. The task returns those that need none any
-    /// longer.
-    fn ask(
-        &self,
-        leader: BrokerId,
-        end: TransactionEnd,
-        partitions: TransactionPartitions,
-    ) -> tokio::task::JoinHandle<TransactionPartitions> {
-        let coordinators = Arc::clone(&self.coordinators);
-        tokio::spawn(async move {
-            let topics = partitions.iter().map(|(topic, indexes)| WritableTxnMarkerTopic {
-                name: topic,
-                partition_indexes: indexes.iter().copied().collect(),
-            });
-            let marker = WritableTxnMarker {
-                producer_id: end.producer_id.0,
-                producer_epoch: end.producer_epoch.0,
-                transaction_result: end.marker.result == TransactionResult::Commit,
-                topics: topics.collect(),
-                coordinator_epoch: end.marker.coordinator_epoch,
-                transaction_version: if end.has_own_epoch { 2 } else { 0 },
-                base_timestamp: end.base_timestamp.0,
-            };
-            let request = WriteTxnMarkersRequest { markers: vec![marker].into() };
-            let response = coordinators.marker_connections.of(end.producer_id).call(leader, &request).await;
-            response.and_then(|frame| Some(marked_in(&frame.read().ok()?))).unwrap_or_default()
-        })
-    }
-}
-
-/// Returns the partitions in the response of another broker that need no marker any longer.
-fn marked_in(response: &WriteTxnMarkersResponse<'_>) -> TransactionPartitions {
-    let mut marked = TransactionPartitions::new();
-    for topic in response.markers.iter().flat_map(|marker| marker.topics.iter().collect::<Vec<_>>()) {
-        let done = topic.partitions.iter().filter(|partition| is_done(Some(partition.error_code)));
-        marked.entry(topic.name.into()).or_default().extend(done.map(|partition| partition.partition_index));
-    }
-    marked
-}
-
-/// Returns whether a partition needs no marker any longer. If its producer has a newer epoch, the transaction has ended
-/// there.
-fn is_done(error: Option<ErrorCode>) -> bool {
-    matches!(
-        error,
-        None | Some(ErrorCode::NONE | ErrorCode::INVALID_PRODUCER_EPOCH | ErrorCode::TRANSACTION_COORDINATOR_FENCED)
-    )
 }
 
 fn each(partitions: &TransactionPartitions) -> impl Iterator<Item = (&Arc<str>, i32)> {

@@ -51,6 +51,15 @@ impl WrittenTxnMarker {
     }
 }
 
+/// Returns whether a partition needs no marker any longer. If its producer has a newer epoch, the transaction has ended
+/// there.
+pub(super) fn is_done(error: Option<ErrorCode>) -> bool {
+    matches!(
+        error,
+        None | Some(ErrorCode::NONE | ErrorCode::INVALID_PRODUCER_EPOCH | ErrorCode::TRANSACTION_COORDINATOR_FENCED)
+    )
+}
+
 /// Converts the error code of a group coordinator to that of a partition's leader: coordinators of transactions know no
 /// other.
 fn as_leader(code: ErrorCode) -> ErrorCode {

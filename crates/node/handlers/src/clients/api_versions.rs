@@ -52,11 +52,17 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
             finalized_features: features::finalized(image)
                 .map(|(name, level)| FinalizedFeatureKey { name, max_version_level: level, min_version_level: level })
                 .collect(),
+            metadata_end_offset: if request.include_metadata_end { metadata_end(call) } else { -1 },
             ..Default::default()
         }
     };
     call.respond(outbox, &response);
     HandlerResult::Done
+}
+
+/// Returns the end of the metadata at this node's controller, which may not be in force on the node yet.
+fn metadata_end(call: &Call<'_>) -> i64 {
+    call.node.cluster.quorum.state().status.high_watermark.0
 }
 
 /// Returns the error for an invalid request, or for a client that expects another node at this address. Such a client

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use api::call::{Call, HandlerResult};
+use controller_runtime::control::ControllerCommandError;
 use controller_runtime::membership::joining_node_ids::is_displaced;
 use metadata::decide::{BrokerEpoch, RegisterBroker};
 use metadata::records::FeatureRange;
@@ -44,7 +45,11 @@ pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &
             }
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
             Err(error) => {
-                tracing::warn!(broker = id.0, %error, "refused the registration of a broker");
+                if matches!(error, ControllerCommandError::Late) {
+                    tracing::info!(broker = id.0, "ignored a late registration of a broker");
+                } else {
+                    tracing::warn!(broker = id.0, %error, "refused the registration of a broker");
+                }
                 BrokerRegistrationResponse { error_code: error.code(), ..Default::default() }
             }
         };

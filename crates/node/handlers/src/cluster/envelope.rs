@@ -7,6 +7,7 @@ use access::Principal;
 use api::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuthorization, Responder};
 use api::clients::activity::tracker::ConnectionTracker;
 use api::cluster_authorization;
+use controller_runtime::control::is_late;
 use net::{DeferredResponse, Outbox};
 use security::authentication::LoginState;
 use wire::messages::create_topics::CreateTopicsRequest;
@@ -41,6 +42,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         login: RefCell::new(LoginState::Unneeded),
         is_delegated: Cell::new(is_delegated),
         next_user: Cell::new(None),
+        stall_reported_at: Cell::new(None),
         software: RefCell::default(),
         limits: RefCell::default(),
         fetched: OnceCell::new(),
@@ -73,6 +75,10 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         }
         Ok(HandlerResult::Later(response)) => HandlerResult::Later(Box::pin(async move {
             match response.await {
+                // The sender asks again, so that its client doesn't notice.
+                _ if is_late() => DeferredResponse::write(move |outbox| {
+                    refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
+                }),
                 DeferredResponse::Write(write) => DeferredResponse::write(move |outbox| {
                     let mut inner = Outbox::default();
                     write(&mut inner);

@@ -2,7 +2,7 @@
 //! first assigns them or when their offsets are reset (KIP-932).
 
 use api::call::{Call, HandlerResult, Responder};
-use coordinator::share_state::{StateOperation, decode_start};
+use coordinator::share_state::{StateOperation, decode_offset};
 use coordinator_runtime::share_state::StateResult;
 use net::Outbox;
 use wire::messages::initialize_share_group_state::{
@@ -15,8 +15,9 @@ use super::operations::{self, Results, error_of};
 /// Replaces the state of the share partitions, and responds when that is committed.
 pub fn handle(call: &Call<'_>, request: InitializeShareGroupStateRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let operation = |data: PartitionData| {
-        let (state_epoch, start) = (data.state_epoch, decode_start(data.start_offset));
-        (data.partition, Ok(StateOperation::Initialize { state_epoch, start }))
+        let start = decode_offset(data.start_offset);
+        let seen = decode_offset(data.seen_offset);
+        (data.partition, Ok(StateOperation::Initialize { state_epoch: data.state_epoch, start, seen }))
     };
     let counts = request.topics.iter().map(|topic| topic.partitions.len());
     let topics = request.topics.iter().map(|topic| (topic.topic_id, topic.partitions.iter().map(operation).collect()));

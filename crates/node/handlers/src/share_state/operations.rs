@@ -27,7 +27,7 @@ pub fn run(
     group: &str,
     (counts, topics): (impl Iterator<Item = usize>, impl Iterator<Item = TopicOperations>),
     outbox: &mut Outbox,
-    respond: fn(&Responder, &Results, &mut Outbox),
+    respond: impl FnOnce(&Responder, &Results, &mut Outbox) + 'static,
 ) -> HandlerResult {
     call.exempt_node();
     let allowed = call.authorization().check(Operation::ClusterAction, Resource::CLUSTER);

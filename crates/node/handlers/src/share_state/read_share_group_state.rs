@@ -2,7 +2,7 @@
 //! fences earlier leaders (KIP-932).
 
 use api::call::{Call, HandlerResult, Responder};
-use coordinator::share_state::{StateBatch, StateOperation, StateOutcome, encode_start};
+use coordinator::share_state::{StateBatch, StateOperation, StateOutcome, encode_offset};
 use coordinator_runtime::share_state::StateResult;
 use net::Outbox;
 use record::LeaderEpoch;
@@ -31,7 +31,7 @@ fn partition_result(partition: i32, result: &StateResult) -> PartitionResult<'_>
     let Ok(StateOutcome::State(state)) = result else { return empty };
     PartitionResult {
         state_epoch: state.state_epoch,
-        start_offset: encode_start(state.start),
+        start_offset: encode_offset(state.start),
         state_batches: state.batches.iter().map(StateBatch::encode).collect(),
         log_epoch: state.log_epoch.0,
         ..empty

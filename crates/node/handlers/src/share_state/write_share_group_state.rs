@@ -2,7 +2,7 @@
 //! (KIP-932). v1 the number of finished records, for the lag (KIP-1226).
 
 use api::call::{Call, HandlerResult, Responder};
-use coordinator::share_state::{StateBatch, StateOperation, StateUpdate, decode_start};
+use coordinator::share_state::{StateBatch, StateOperation, StateUpdate, decode_offset};
 use coordinator_runtime::share_state::StateResult;
 use net::Outbox;
 use record::LeaderEpoch;
@@ -27,7 +27,7 @@ fn update(data: &PartitionData<'_>) -> Result<StateUpdate, KafkaError> {
     Ok(StateUpdate {
         state_epoch: data.state_epoch,
         leader_epoch: LeaderEpoch(data.leader_epoch),
-        start: decode_start(data.start_offset),
+        start: decode_offset(data.start_offset),
         delivery_complete_count: data.delivery_complete_count,
         batches: batches.ok_or(KafkaError::new(ErrorCode::INVALID_REQUEST, "A delivery state is unknown."))?,
         log_epoch: LeaderEpoch(data.log_epoch),

@@ -6,15 +6,17 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use api::call::{Call, HandlerResult};
-use coordinator_runtime::transactions::mark;
+use coordinator_runtime::transactions::{WrittenTxnMarker, mark};
 use net::Outbox;
-use record::{PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult};
+use record::{
+    LeaderEpoch, Offset, PartitionIndex, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult,
+};
 use security::authorization::ClientAuthorization;
 use storage::TransactionEnd;
 use wire::ErrorCode;
 use wire::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
-    WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+    SeenLogEnd, WritableTxnMarker, WritableTxnMarkerPartitionResult, WritableTxnMarkerResult,
+    WritableTxnMarkerTopicResult, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 
 /// The client ids of coordinators begin or end with these texts: those of Ottla, and those of Apache Kafka in a mixed
@@ -26,7 +28,8 @@ type MarkerErrorCodes = BTreeMap<i64, BTreeMap<Arc<str>, BTreeMap<i32, ErrorCode
 
 /// Writes the markers, and responds when they are safe. The sender needs CLUSTER_ACTION or ALTER on the cluster.
 pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
-    let (node, now, responder) = (call.node, Timestamp(call.node.clock.stamp_ms()), call.responder());
+    let now = Timestamp(call.node.clock.stamp_ms());
+    let responder = call.responder();
     let authorization = call.authorization();
     // `may` first, so that a broker, which needs only CLUSTER_ACTION, causes no denial in the logs.
     let checked = match authorization.may(Operation::Alter, Resource::CLUSTER) {
@@ -42,9 +45,10 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
         let end = end_of(&marker);
         for topic in &marker.topics {
             let name: Arc<str> = topic.name.into();
+            let mut seen_ends = topic.seen_ends.iter();
             for index in topic.partition_indexes.iter() {
-                let mark = || mark(&node.coordinators.groups, call.view, (&name, PartitionIndex(index)), &end, now);
-                let marked = checked.and_then(|()| mark());
+                let seen = seen_ends.next();
+                let marked = checked.and_then(|()| write(call, (&name, PartitionIndex(index)), end, seen, now));
                 written.push((marker.producer_id, Arc::clone(&name), index, marked));
             }
         }
@@ -69,6 +73,25 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
             responder.respond(outbox, &WriteTxnMarkersResponse { markers: markers.collect() });
         }
     })
+}
+
+/// Writes the marker `end` to one partition, unless its log has moved on from what the coordinator has `seen`.
+fn write(
+    call: &Call<'_>,
+    (topic, index): (&str, PartitionIndex),
+    mut end: TransactionEnd,
+    seen: Option<SeenLogEnd>,
+    now: Timestamp,
+) -> Result<WrittenTxnMarker, ErrorCode> {
+    if let Some(SeenLogEnd { topic_id, leader_epoch, end_offset }) = seen {
+        // A topic that was created again has the same epochs and offsets once more.
+        if call.view.image().topic(topic).is_some_and(|topic| topic.id != topic_id) {
+            return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+        }
+        end.seen_end =
+            Some(storage::SeenLogEnd { leader_epoch: LeaderEpoch(leader_epoch), offset: Offset(end_offset) });
+    }
+    mark(&call.node.coordinators.groups, call.view, (topic, index), &end, now)
 }
 
 /// Returns whether a coordinator has sent the request. Its client id counts only if the sender may be a node, because
@@ -98,6 +121,7 @@ fn end_of(marker: &WritableTxnMarker<'_>) -> TransactionEnd {
         marker: TransactionMarker { result, coordinator_epoch: marker.coordinator_epoch },
         has_own_epoch: marker.transaction_version >= 2,
         base_timestamp: Timestamp(marker.base_timestamp),
+        seen_end: None,
     }
 }
 

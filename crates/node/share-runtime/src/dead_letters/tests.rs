@@ -118,6 +118,7 @@ fn deleted_and_damaged_records_get_letters_without_a_copy_and_markers_get_none()
         marker,
         has_own_epoch: false,
         base_timestamp: Timestamp::NONE,
+        seen_end: None,
     };
     source.end_transaction(&end, NOW).unwrap();
     source.advance_start(Offset(1), &source.upkeep().retention()).unwrap();

@@ -235,8 +235,11 @@ impl Admin {
         let partition = &open.partition;
         let topic = self.client.refresh_topic(&partition.topic, false).await?;
         let leader = topic.leader(partition.partition).ok_or_else(|| crate::topic_partition::no_leader(partition))?;
-        let topic =
-            WritableTxnMarkerTopic { name: &partition.topic, partition_indexes: vec![partition.partition.0].into() };
+        let topic = WritableTxnMarkerTopic {
+            name: &partition.topic,
+            partition_indexes: vec![partition.partition.0].into(),
+            ..Default::default()
+        };
         let marker = WritableTxnMarker {
             producer_id: open.producer_id,
             producer_epoch: open.producer_epoch,

@@ -57,7 +57,7 @@ structs! {
 
     initialize_share_group_state::InitializeShareGroupStateRequest<'static> { group_id, topics }
     initialize_share_group_state::InitializeStateData<'static> { topic_id, partitions }
-    initialize_share_group_state::PartitionData { partition, state_epoch, start_offset }
+    initialize_share_group_state::PartitionData { partition, state_epoch, start_offset; seen_offset = -1 }
     initialize_share_group_state::InitializeShareGroupStateResponse<'static> { results }
     initialize_share_group_state::InitializeStateResult<'static> { topic_id, partitions }
     initialize_share_group_state::PartitionResult<'static> { partition, error_code, error_message }
@@ -83,18 +83,22 @@ structs! {
 
     delete_share_group_state::DeleteShareGroupStateRequest<'static> { group_id, topics }
     delete_share_group_state::DeleteStateData<'static> { topic_id, partitions }
-    delete_share_group_state::PartitionData { partition }
+    delete_share_group_state::PartitionData { partition; seen_offset = -1 }
     delete_share_group_state::DeleteShareGroupStateResponse<'static> { results }
     delete_share_group_state::DeleteStateResult<'static> { topic_id, partitions }
     delete_share_group_state::PartitionResult<'static> { partition, error_code, error_message }
 
-    read_share_group_state_summary::ReadShareGroupStateSummaryRequest<'static> { group_id, topics }
+    read_share_group_state_summary::ReadShareGroupStateSummaryRequest<'static> {
+        group_id, topics;
+        include_log_end = false
+    }
     read_share_group_state_summary::ReadStateSummaryData<'static> { topic_id, partitions }
     read_share_group_state_summary::PartitionData { partition, leader_epoch }
     read_share_group_state_summary::ReadShareGroupStateSummaryResponse<'static> { results }
     read_share_group_state_summary::ReadStateSummaryResult<'static> { topic_id, partitions }
     read_share_group_state_summary::PartitionResult<'static> {
-        partition, error_code, error_message, state_epoch, leader_epoch, start_offset, delivery_complete_count,
+        partition, error_code, error_message, state_epoch, leader_epoch, start_offset, delivery_complete_count;
+        log_end_offset = -1
     }
 
     describe_share_group_offsets::DescribeShareGroupOffsetsRequest<'static> { groups }

@@ -31,7 +31,7 @@ structs! {
         producer_id, producer_epoch, transaction_result, topics, coordinator_epoch, transaction_version;
         base_timestamp = -1
     }
-    write_txn_markers::WritableTxnMarkerTopic<'static> { name, partition_indexes }
+    write_txn_markers::WritableTxnMarkerTopic<'static> { name, partition_indexes; seen_ends = wire::Array::EMPTY }
     write_txn_markers::WriteTxnMarkersResponse<'static> { markers }
     write_txn_markers::WritableTxnMarkerResult<'static> { producer_id, topics }
     write_txn_markers::WritableTxnMarkerTopicResult<'static> { name, partitions }

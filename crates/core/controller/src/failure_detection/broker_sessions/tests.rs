@@ -1,6 +1,7 @@
 //! Transitions that follow from heartbeats, and brokers that are silent for too long.
 
-use metadata::records::{RegisterBrokerRecord, TopicRecord};
+use metadata::features::OTTLA_FEATURE;
+use metadata::records::{FeatureRange, RegisterBrokerRecord, TopicRecord};
 use metadata::{LogEnd, Record};
 use record::{LeaderEpoch, PartitionIndex, Uuid};
 
@@ -59,6 +60,21 @@ fn each_heartbeat_has_its_transition() {
     ] {
         let mut sessions = BrokerSessions::new(OWN, TIMEOUT);
         assert_eq!(sessions.beat(&image(state, OWN), &beat, Duration::ZERO), expected, "{state:?} {beat:?}");
+    }
+}
+
+#[test]
+fn a_late_heartbeat_from_its_start_fences_no_broker_of_ottla() {
+    let mut image = image(BrokerState::Serving, OWN);
+    let features =
+        vec![FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: 10 }];
+    for (broker, expected) in [(OTHER, BrokerTransition::None), (OWN, BrokerTransition::Fence)] {
+        let features = features.clone();
+        let registration =
+            RegisterBrokerRecord { broker_id: broker, broker_epoch: 20, fenced: false, features, ..Default::default() };
+        image.apply(&registration.into()).unwrap();
+        let beat = Heartbeat { broker, wants_fence: true, ..heartbeat(19) };
+        assert_eq!(BrokerSessions::new(OWN, TIMEOUT).beat(&image, &beat, Duration::ZERO), expected);
     }
 }
 

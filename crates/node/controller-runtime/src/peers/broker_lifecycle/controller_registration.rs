@@ -48,7 +48,7 @@ impl Peers {
             listeners: listeners(&registration.end_points),
             features: features(&registration.features),
         };
-        let response = self.call_active(&request, Instant::now() + self.0.connect.request_timeout).await;
+        let response = self.call_active_unless_late(&request, Instant::now() + self.0.connect.request_timeout).await;
         let response = response.as_ref().map(|response| response.read::<ControllerRegistrationResponse<'_>>());
         matches!(response, Some(Ok(response)) if response.error_code.is_none())
     }

@@ -193,7 +193,7 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         continued_broker_epoch: registration.continued_epoch,
         applied_metadata: &applied,
     };
-    let response = peers.call_active(&request, deadline(peers)).await;
+    let response = peers.call_active_unless_late(&request, deadline(peers)).await;
     let Some(response) = response else { return BrokerLifecycleResponse::Nothing };
     match response.read::<BrokerRegistrationResponse>() {
         Ok(response) => {

@@ -50,7 +50,7 @@ pub async fn announce(peers: Peers, own: Voter) {
             },
         };
         let deadline = Instant::now() + peers.0.connect.request_timeout;
-        let _ = peers.call_active(&request, deadline).await;
+        let _ = peers.call_active_unless_late(&request, deadline).await;
         sleep(PAUSE).await;
     }
 }

@@ -89,7 +89,7 @@ impl Peers {
         }
         let directories = by_directory(assignments).into();
         let request = AssignReplicasToDirsRequest { broker_id: broker.0, broker_epoch, directories };
-        let _ = self.call_active(&request, Instant::now() + self.0.connect.request_timeout).await;
+        let _ = self.call_active_unless_late(&request, Instant::now() + self.0.connect.request_timeout).await;
     }
 }
 

@@ -1,0 +1,116 @@
+//! Has another broker write the markers of a transaction to the partitions that it leads.
+//!
+//! Without KIP-890, a producer runs many transactions in one epoch, and a late copy of a marker would end the next one.
+//! So the coordinator first asks where the logs end, and the markers count only for records below that (ADR 57).
+
+use std::sync::Arc;
+
+use coordinator::transactions::TransactionPartitions;
+use metadata::Image;
+use metadata::features::{LEVEL_0_42, OTTLA_FEATURE};
+use record::{BrokerId, PartitionIndex, TransactionResult};
+use replica_runtime::broker_connections::BrokerConnections;
+use storage::TransactionEnd;
+use wire::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition, OffsetForLeaderTopic,
+    OffsetForLeaderTopicResult,
+};
+use wire::messages::write_txn_markers::{
+    SeenLogEnd, WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+};
+
+use super::markers::is_done;
+
+/// The markers of one transaction for the partitions of one other broker.
+pub(super) struct RemoteMarkers {
+    pub connections: Arc<BrokerConnections>,
+    /// The metadata in which `leader` leads all `partitions`.
+    pub image: Arc<Image>,
+    pub coordinator: BrokerId,
+    pub leader: BrokerId,
+    pub end: TransactionEnd,
+    pub partitions: TransactionPartitions,
+}
+
+impl RemoteMarkers {
+    /// Makes one attempt to write the markers. Returns the partitions that need none any longer.
+    pub(super) async fn write(self) -> TransactionPartitions {
+        let checks_ends =
+            self.image.broker(self.leader).is_some_and(|leader| leader.supports(OTTLA_FEATURE, LEVEL_0_42));
+        let marked = if checks_ends && !self.end.has_own_epoch {
+            self.send_with_log_ends().await
+        } else {
+            self.send(self.topics()).await
+        };
+        marked.unwrap_or_default()
+    }
+
+    fn topics(&self) -> Vec<WritableTxnMarkerTopic<'_>> {
+        let topics = self.partitions.iter().map(|(name, indexes)| WritableTxnMarkerTopic {
+            name,
+            partition_indexes: indexes.iter().copied().collect(),
+            ..Default::default()
+        });
+        topics.collect()
+    }
+
+    /// Sends the markers of those partitions whose ends the leader tells. The others wait for the next attempt.
+    async fn send_with_log_ends(&self) -> Option<TransactionPartitions> {
+        let frame = self.connections.call(self.leader, &self.request_for_log_ends()).await?;
+        let response: OffsetForLeaderEpochResponse<'_> = frame.read().ok()?;
+        self.send(response.topics.iter().filter_map(|topic| self.topic_with_log_ends(&topic)).collect()).await
+    }
+
+    /// Returns the request for the ends of the present leader epochs, which are the ends of the logs.
+    fn request_for_log_ends(&self) -> OffsetForLeaderEpochRequest<'_> {
+        let mut topics = Vec::new();
+        for (name, indexes) in &self.partitions {
+            let topic = self.image.topic(name);
+            let partitions = indexes.iter().filter_map(|&partition| {
+                let epoch = topic?.partition(PartitionIndex(partition))?.leader_epoch.0;
+                Some(OffsetForLeaderPartition { partition, current_leader_epoch: epoch, leader_epoch: epoch })
+            });
+            topics.push(OffsetForLeaderTopic { topic: name, partitions: partitions.collect() });
+        }
+        OffsetForLeaderEpochRequest { replica_id: self.coordinator.0, topics: topics.into() }
+    }
+
+    fn topic_with_log_ends<'t>(&self, ends: &OffsetForLeaderTopicResult<'t>) -> Option<WritableTxnMarkerTopic<'t>> {
+        let topic_id = self.image.topic(ends.topic)?.id;
+        let known: Vec<_> =
+            ends.partitions.iter().filter(|end| end.error_code.is_none() && end.end_offset >= 0).collect();
+        let seen_ends =
+            known.iter().map(|end| SeenLogEnd { topic_id, leader_epoch: end.leader_epoch, end_offset: end.end_offset });
+        Some(WritableTxnMarkerTopic {
+            name: ends.topic,
+            partition_indexes: known.iter().map(|end| end.partition).collect(),
+            seen_ends: seen_ends.collect(),
+        })
+    }
+
+    async fn send(&self, topics: Vec<WritableTxnMarkerTopic<'_>>) -> Option<TransactionPartitions> {
+        let end = &self.end;
+        let marker = WritableTxnMarker {
+            producer_id: end.producer_id.0,
+            producer_epoch: end.producer_epoch.0,
+            transaction_result: end.marker.result == TransactionResult::Commit,
+            topics: topics.into(),
+            coordinator_epoch: end.marker.coordinator_epoch,
+            transaction_version: if end.has_own_epoch { 2 } else { 0 },
+            base_timestamp: end.base_timestamp.0,
+        };
+        let frame =
+            self.connections.call(self.leader, &WriteTxnMarkersRequest { markers: vec![marker].into() }).await?;
+        Some(marked_in(&frame.read().ok()?))
+    }
+}
+
+/// Returns the partitions in the response of another broker that need no marker any longer.
+fn marked_in(response: &WriteTxnMarkersResponse<'_>) -> TransactionPartitions {
+    let mut marked = TransactionPartitions::new();
+    for topic in response.markers.iter().flat_map(|marker| marker.topics) {
+        let done = topic.partitions.iter().filter(|partition| is_done(Some(partition.error_code)));
+        marked.entry(topic.name.into()).or_default().extend(done.map(|partition| partition.partition_index));
+    }
+    marked
+}
