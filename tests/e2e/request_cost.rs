@@ -93,6 +93,26 @@ fn a_large_fetch_uses_sendfile() {
 }
 
 #[test(needs_tools)]
+fn a_refused_sendfile_is_replaced_by_reads_and_logged_once() {
+    let (broker, topic, mut connection) = warm_broker();
+    // The response is larger than the buffers of a socket, and no part of it equals another.
+    for first in (0..16).map(|index| index * 125_000_u32) {
+        let value = Vec::from_iter((first..first + 125_000).flat_map(u32::to_be_bytes));
+        assert!(connection.produce(&topic, 0, batch::encode(Identity::NONE, &[Record::of(value)])).is_ok());
+    }
+    let stored = broker.segment(&topic, 0);
+
+    for error in ["EINVAL", "ENOSYS", "EOPNOTSUPP", "EPERM"] {
+        let tracer = Tracer::attach_with(&broker, &["-e", &format!("inject=sendfile:error={error}")]);
+        let fetched = connection.fetch(&topic, 0, 0, 16 << 20).records;
+        let trace = tracer.finish_behind(&mut connection);
+        assert!(trace.calls.iter().any(|call| call.name == "sendfile"), "{trace}");
+        assert!(fetched == stored, "with {error}, the response differs from the segment");
+    }
+    assert_eq!(broker.stderr().matches("refuses sendfile").count(), 1);
+}
+
+#[test(needs_tools)]
 fn a_fetch_in_a_long_log_finds_its_position_with_three_reads() {
     let (broker, _, mut connection) = warm_broker();
     let topic = unique("long");

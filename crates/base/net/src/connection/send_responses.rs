@@ -73,7 +73,7 @@ fn send_segment(
             }
             outbox.advance_file(sent.len as u32);
             stats.bytes_out.add(sent.len as u64);
-            if stream.is_plain() {
+            if sent.is_by_sendfile {
                 stats.bytes_by_sendfile.add(sent.len as u64);
             }
             Ok(next_step(&sent))

@@ -7,15 +7,27 @@
 
 mod transfer;
 
+use std::cell::RefCell;
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::pin::pin;
+use std::sync::Once;
 use std::task::{Context, Poll, Waker};
 
 use host::FileSlice;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::Errno;
 use rustix::net::{RecvFlags, SendFlags, recv, send};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
+
+/// The largest number of bytes that are read from a file for one `send`, where `sendfile` doesn't work. The part that a
+/// full socket doesn't take is read again later, so a slow peer holds no memory.
+const COPY_BYTES_MAX: usize = 128 << 10;
+
+thread_local! {
+    /// The buffer for those reads, which is allocated at its first use.
+    static COPY_BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+}
 
 /// A non-blocking, unencrypted TCP stream, registered with the event loop of its thread.
 pub(crate) struct PlainStream(TcpStream);
@@ -34,6 +46,8 @@ pub(crate) struct SendResult {
     pub len: usize,
     /// `true` if the socket takes no further bytes for now.
     pub is_full: bool,
+    /// `true` if the kernel has sent the bytes from a file, without a copy in this process.
+    pub is_by_sendfile: bool,
 }
 
 /// The state of a client's connection as the kernel reports it.
@@ -89,12 +103,14 @@ impl PlainStream {
         let more = if more_follows { SendFlags::MORE } else { SendFlags::empty() };
         // `NOSIGNAL`: a closed peer gives an error, not SIGPIPE.
         let len = send(&self.0, bytes, SendFlags::NOSIGNAL | more)?;
-        Ok(SendResult { len, is_full: len < bytes.len() })
+        Ok(SendResult { len, is_full: len < bytes.len(), is_by_sendfile: false })
     }
 
     /// Sends at most `len` bytes from the start of `slice` with one `sendfile`; none at the end of the file. Fewer
     /// bytes than asked for may mean either a full socket or the end of the file, so only another call shows whether
     /// the socket is full.
+    ///
+    /// If the filesystem or a sandbox refuses `sendfile`, reads the bytes and sends them from memory.
     ///
     /// # Panics
     /// If the file has no descriptor, as on a simulated disk.
@@ -102,8 +118,28 @@ impl PlainStream {
         let file = slice.file.fd().expect("an outbox copies the bytes of a file without a descriptor");
         // With a position of its own, `sendfile` leaves the offset of the shared descriptor alone.
         let mut position = slice.position;
-        let len = rustix::fs::sendfile(&self.0, file, Some(&mut position), len as usize)?;
-        Ok(SendResult { len, is_full: false })
+        match rustix::fs::sendfile(&self.0, file, Some(&mut position), len as usize) {
+            Ok(len) => Ok(SendResult { len, is_full: false, is_by_sendfile: true }),
+            // The refusal is not remembered: it costs little, and the next file may lie on another filesystem.
+            Err(error @ (Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP | Errno::PERM)) => {
+                warn_of_refused_sendfile(error);
+                self.read_and_send(slice, len)
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Sends at most `len` bytes from the start of `slice` with one `pread` and one `send`; none at the end of the
+    /// file.
+    fn read_and_send(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
+        debug_assert!(len <= slice.len, "the bytes behind a slice belong to no response");
+
+        COPY_BUFFER.with_borrow_mut(|buffer| {
+            buffer.resize(COPY_BYTES_MAX, 0);
+            let wanted = COPY_BYTES_MAX.min(len as usize);
+            let read = slice.file.read_at(&mut buffer[..wanted], slice.position)?;
+            self.send(&buffer[..read], false)
+        })
     }
 
     /// Returns the state of the connection after an event. Unless the event only brought bytes, it asks the kernel with
@@ -122,4 +158,16 @@ impl PlainStream {
             has_finished_sending: flags.contains(PollFlags::RDHUP),
         }
     }
+}
+
+/// Logs the first refusal of `sendfile` in this process.
+fn warn_of_refused_sendfile(error: Errno) {
+    static WARNING: Once = Once::new();
+    WARNING.call_once(|| {
+        tracing::warn!(
+            %error,
+            "the filesystem or a sandbox refuses sendfile; the broker reads and sends the records instead, which takes \
+             more CPU time"
+        );
+    });
 }

@@ -81,11 +81,6 @@ impl Stream {
         }
     }
 
-    /// Returns whether the stream is unencrypted, so that the kernel sends files without a copy.
-    pub fn is_plain(&self) -> bool {
-        matches!(self, Stream::Plain(_))
-    }
-
     pub fn peer_state(&self) -> TcpPeerState {
         self.tcp().peer_state()
     }

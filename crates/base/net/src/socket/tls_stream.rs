@@ -188,7 +188,7 @@ impl TlsStream {
         self.unsent.append(&records[sent..]);
         let is_full = sent < records.len();
         self.write_size.record(sent, is_full);
-        Ok(SendResult { len, is_full })
+        Ok(SendResult { len, is_full, is_by_sendfile: false })
     }
 }
 
