@@ -54,7 +54,7 @@ install_packages() {
   local missing=() pair
   # Each pair is a program and its package.
   for pair in kcat:kcat strace:strace valgrind:valgrind openssl:openssl perl:perl nft:nftables ip:iproute2 \
-    mkfs.ext4:e2fsprogs jq:jq; do
+    mkfs.ext4:e2fsprogs bindfs:bindfs jq:jq; do
     PATH=$PATH:/usr/sbin:/sbin command -v "${pair%:*}" > /dev/null || missing+=("${pair#*:}")
   done
   command -v "${OTTLA_CHROMIUM:-chromium-headless-shell}" > /dev/null || missing+=(chromium-headless-shell)

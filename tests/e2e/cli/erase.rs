@@ -50,6 +50,7 @@ fn assert_blocked(broker: &Broker, reason: &str) {
 #[test]
 fn the_values_leave_the_segments_and_the_flush_journal() {
     let broker = Broker::own(&["--durable"]);
+    crate::durability::durable_mode::require_flush_journal(&broker);
     on(&broker, &format!("{CREATE_TABLE} --partitions 3"));
     // Only a flush of several logs that are durable so far uses the journal.
     let others = Vec::from_iter((0..30).map(|key| format!("{key}:NULL"))).join(" ");

@@ -1,5 +1,6 @@
 //! Tests of durable mode: the broker acknowledges a batch after it is on disk, and one `fdatasync` serves many batches.
 
+use std::time::Duration;
 use std::{fs, thread};
 
 use harness::batch::{self, Identity, Record};
@@ -82,7 +83,12 @@ fn one_sync_serves_the_batches_of_many_producers() {
 
 /// Sends one request with a batch for each partition of `topic`, and checks that all get `offset`.
 fn produce_to_all(connection: &mut Connection, topic: &str, partitions: i32, offset: i64) {
-    let mut request = produce_request(topic, 0, small_batch());
+    produce_batch_to_all(connection, topic, partitions, small_batch(), offset);
+}
+
+/// Sends one request with `batch` for each partition of `topic`, and checks that all get `offset`.
+pub fn produce_batch_to_all(connection: &mut Connection, topic: &str, partitions: i32, batch: Vec<u8>, offset: i64) {
+    let mut request = produce_request(topic, 0, batch);
     let first = request.topic_data[0].partition_data[0].clone();
     request.topic_data[0].partition_data = (0..partitions).map(|index| first.clone().with_index(index)).collect();
     let response = connection.call(PRODUCE, &request);
@@ -90,7 +96,15 @@ fn produce_to_all(connection: &mut Connection, topic: &str, partitions: i32, off
     assert_eq!(Vec::from_iter(stored), vec![(0, offset); partitions as usize]);
 }
 
-fn has_flush_journal(broker: &Broker) -> bool {
+/// Ends the test as not run if the filesystem of `broker` can't have a flush journal.
+pub fn require_flush_journal(broker: &Broker) {
+    if let Err(error) = host::Disk::real().open_filesystem(&broker.data_dir()) {
+        testkit::cannot_run(format!("{}: {error}; set TMPDIR", broker.data_dir().display()));
+    }
+}
+
+/// Returns whether the first log directory of `broker` has a file of the flush journal.
+pub fn has_flush_journal(broker: &Broker) -> bool {
     let mut names = fs::read_dir(broker.data_dir()).unwrap().map(|entry| entry.unwrap().file_name());
     names.any(|name| name.to_string_lossy().starts_with(".ottla-flushes-"))
 }
@@ -98,6 +112,7 @@ fn has_flush_journal(broker: &Broker) -> bool {
 #[test(needs_tools)]
 fn one_sync_serves_all_partitions_of_a_request() {
     let (broker, _, mut connection) = warm_broker(&["--durable"]);
+    require_flush_journal(&broker);
     connection.create_topic("wide", 100);
     produce_to_all(&mut connection, "wide", 100, 0);
     let tracer = Tracer::attach(&broker);
@@ -119,6 +134,7 @@ fn one_sync_serves_all_partitions_of_a_request() {
 #[test]
 fn a_start_after_a_power_failure_takes_the_records_of_many_partitions_from_the_flush_journal() {
     let mut broker = Broker::own(&["--durable"]);
+    require_flush_journal(&broker);
     let mut connection = Connection::open(&broker);
     connection.create_topic("wide", 10);
     (0..3).for_each(|offset| produce_to_all(&mut connection, "wide", 10, offset));
@@ -142,6 +158,7 @@ fn a_start_after_a_power_failure_takes_the_records_of_many_partitions_from_the_f
 #[test]
 fn a_graceful_shutdown_removes_the_flush_journal_although_a_partition_is_offline() {
     let mut broker = Broker::own(&["--durable"]);
+    require_flush_journal(&broker);
     Connection::open(&broker).create_topic("wide", 10);
     Connection::open(&broker).create_topic("offline", 1);
     broker.kill();
@@ -153,6 +170,22 @@ fn a_graceful_shutdown_removes_the_flush_journal_although_a_partition_is_offline
     assert!(has_flush_journal(&broker));
     assert!(broker.stop().success());
     assert!(!broker.data_dir().join(".kafka_cleanshutdown").exists() && !has_flush_journal(&broker));
+}
+
+#[test(long)]
+fn the_flush_journal_of_an_idle_node_ends_within_about_a_minute() {
+    let broker = Broker::own(&["--durable"]);
+    require_flush_journal(&broker);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("wide", 10);
+    produce_to_all(&mut connection, "wide", 10, 0);
+    assert!(has_flush_journal(&broker));
+
+    let ended = testkit::poll(Duration::from_secs(100), || (!has_flush_journal(&broker)).then_some(()));
+    assert!(ended.is_some(), "the flush journal still has the records");
+
+    produce_to_all(&mut connection, "wide", 10, 1);
+    assert!(has_flush_journal(&broker));
 }
 
 #[test(needs_tools)]

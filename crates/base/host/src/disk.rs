@@ -239,7 +239,18 @@ impl Disk {
 
     /// Opens the filesystem that holds the directory `path`, so that [`Filesystem::sync`] can make all later writes to
     /// it durable.
+    ///
+    /// # Errors
+    /// `Unsupported` if such a sync could report success for writes that are not on the disk. The caller must then sync
+    /// each file.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
+        if !self.sync_filesystem_reports_errors() {
+            return Err(io::Error::new(io::ErrorKind::Unsupported, "syncfs reports no errors before Linux 5.8"));
+        }
+        if !self.sync_filesystem_is_complete(path)? {
+            return Err(io::Error::new(io::ErrorKind::Unsupported, "syncfs is not known to work on this filesystem"));
+        }
+
         let opened = match &self.0 {
             DiskBackend::Real => FilesystemBackend::Real(os_filesystem::open_dir(path)?),
             DiskBackend::Sim(disk) => FilesystemBackend::Sim(disk.clone(), path.to_owned()),
@@ -252,6 +263,14 @@ impl Disk {
         match &self.0 {
             DiskBackend::Real => os_filesystem::sync_filesystem_reports_errors(),
             DiskBackend::Sim(_) => true,
+        }
+    }
+
+    /// Returns whether the filesystem that holds `path` is known to make everything durable in a [`Filesystem::sync`].
+    pub fn sync_filesystem_is_complete(&self, path: &Path) -> io::Result<bool> {
+        match &self.0 {
+            DiskBackend::Real => os_filesystem::sync_filesystem_is_complete(path),
+            DiskBackend::Sim(disk) => Ok(disk.has_filesystem_sync()),
         }
     }
 

@@ -222,6 +222,22 @@ fn is_at_least_5_8(release: &str) -> bool {
     (numbers.next(), numbers.next()) >= (Some(5), Some(8))
 }
 
+/// Returns whether `syncfs` is known to do for each file of the filesystem of `path` what `fsync` does.
+///
+/// Linux returns success for any filesystem, also without asking it, as it does for FUSE. Overlayfs hides the write
+/// errors of the filesystem below it. So only the filesystems in this list count.
+pub(crate) fn sync_filesystem_is_complete(path: &Path) -> io::Result<bool> {
+    // The numbers are those of statfs(2).
+    const EXT4: u32 = 0xEF53;
+    const XFS: u32 = 0x5846_5342;
+    const BTRFS: u32 = 0x9123_683E;
+    // Neither call has anything to do in memory.
+    const TMPFS: u32 = 0x0102_1994;
+
+    let stat = rustix::io::retry_on_intr(|| rustix::fs::statfs(path))?;
+    Ok(matches!(stat.f_type as u32, EXT4 | XFS | BTRFS | TMPFS))
+}
+
 /// Returns a text with the ids of the boot and of the mount that holds `path`. It changes when the page cache may have
 /// lost writes to `path`, because no two mounts of a boot have the same id. Returns `None` if the system has no such
 /// ids.

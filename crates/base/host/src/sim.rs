@@ -63,6 +63,7 @@ struct SimDiskState {
     capacity_bytes: u64,
     /// For each file with reserved disk space, the length in bytes up to which the space is reserved.
     reserved: BTreeMap<Inode, u64>,
+    has_filesystem_sync: bool,
 }
 
 impl Default for SimDisk {
@@ -93,6 +94,7 @@ impl SimDisk {
             locked,
             capacity_bytes: CAPACITY_BYTES,
             reserved: BTreeMap::new(),
+            has_filesystem_sync: true,
         };
         SimDisk(Arc::new(Mutex::new(state)))
     }
@@ -166,6 +168,14 @@ impl SimDisk {
     /// full disk. Copies after a crash don't inherit the limit.
     pub fn set_capacity(&self, bytes: u64) {
         self.state().capacity_bytes = bytes;
+    }
+
+    /// Returns this disk as a filesystem that can sync only single files, like FUSE. Copies after a crash don't inherit
+    /// that.
+    #[must_use]
+    pub fn without_filesystem_sync(self) -> SimDisk {
+        self.state().has_filesystem_sync = false;
+        self
     }
 
     /// Makes later calls on this disk fail, as `fault` describes.
@@ -310,6 +320,10 @@ impl SimDisk {
         let mut state = self.state();
         let dir = state.cache.visible().lookup_dir(path)?;
         state.sync(dir, DiskOperationKind::SyncDir)
+    }
+
+    pub(crate) fn has_filesystem_sync(&self) -> bool {
+        self.state().has_filesystem_sync
     }
 
     pub(crate) fn sync_filesystem(&self, path: &Path) -> io::Result<()> {

@@ -90,7 +90,8 @@ pub struct LogDir {
     disk: Disk,
     path: PathBuf,
     /// The filesystem of the directory. Opened before the first write, because it reports only later write-back errors.
-    filesystem: OnceLock<Filesystem>,
+    /// `None` if it can't be synced as a whole.
+    filesystem: Option<Filesystem>,
     open_files: Arc<OpenFiles>,
     producer_ids: Arc<DirProducerIdCount>,
     failed: AtomicBool,
@@ -119,7 +120,7 @@ pub struct LogDir {
     /// The offsets up to which the logs are compacted.
     compacted: OffsetCheckpointFile,
     journal: FlushJournalState,
-    /// The thread that starts the write-back of segments, and removes full files of the flush journal.
+    /// The thread that starts the write-back of segments, and removes closed files of the flush journal.
     background: Pool,
     space: FreeSpaceReserve,
     kept: KeptLogs,
@@ -148,10 +149,16 @@ impl LogDir {
     /// Returns the log directory at `path`, which must exist.
     pub fn new(disk: Disk, path: PathBuf) -> LogDir {
         let disk = disk.watched();
-        // If the filesystem can't be opened now, the first sync tries again.
-        let filesystem = disk.open_filesystem(&path).map_or_else(|_| OnceLock::new(), OnceLock::from);
+        let filesystem = disk.open_filesystem(&path);
+        if let Err(reason) = &filesystem
+            && reason.kind() == io::ErrorKind::Unsupported
+        {
+            tracing::info!(dir = %path.display(), %reason,
+                "the log directory syncs each file on its own, and has no flush journal");
+        }
+
         LogDir {
-            filesystem,
+            filesystem: filesystem.ok(),
             open_files: Arc::new(OpenFiles::new(disk.clone(), OPEN_FILES_MAX)),
             disk,
             path,
@@ -332,13 +339,18 @@ impl LogDir {
         &self.disk
     }
 
+    /// Returns whether one sync can make all files of the log directory durable. If not, each file needs its own sync.
+    /// The result never changes.
+    pub fn can_sync_filesystem(&self) -> bool {
+        self.filesystem.is_some()
+    }
+
     /// Makes everything durable that was written to the filesystem of the log directory.
+    ///
+    /// # Panics
+    /// Unless [`LogDir::can_sync_filesystem`].
     pub(crate) fn sync_filesystem(&self) -> io::Result<()> {
-        if let Some(filesystem) = self.filesystem.get() {
-            return filesystem.sync();
-        }
-        let opened = self.disk.open_filesystem(&self.path)?;
-        self.filesystem.get_or_init(|| opened).sync()
+        self.filesystem.as_ref().expect("the caller has checked that the filesystem can be synced").sync()
     }
 
     /// Returns the path of the log directory.

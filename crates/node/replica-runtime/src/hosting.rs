@@ -423,9 +423,13 @@ impl HostedLogs {
     }
 
     /// Makes the records durable that the node recovered at its start, with one sync of the filesystem for each log
-    /// directory. Clients use the logs meanwhile. If the sync fails, the next checkpoint flushes each log.
+    /// directory. Clients use the logs meanwhile. Without such a sync, the next checkpoint flushes each log.
     pub fn flush_recovered(&self, view: &View) {
         for (at, dir) in self.opener.dirs.working() {
+            if !dir.can_sync_filesystem() {
+                continue;
+            }
+
             let partitions = view.topics().flat_map(|topic| topic.open_partitions());
             let here = partitions.filter(|partition| Arc::ptr_eq(partition.dir(), dir));
             // Begun before the sync, so that only records that the sync covers count as durable.

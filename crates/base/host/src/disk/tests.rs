@@ -283,10 +283,19 @@ proptest! {
 }
 
 #[test]
+fn an_unknown_filesystem_is_never_synced_as_a_whole() {
+    let error = Disk::real().open_filesystem(Path::new("/proc")).unwrap_err();
+    assert_eq!(error.kind(), io::ErrorKind::Unsupported);
+}
+
+#[test]
 fn a_real_filesystem_is_synced_and_keeps_its_identity() {
     let dir = tempfile::tempdir().unwrap();
     let disk = Disk::real();
-    disk.open_filesystem(dir.path()).unwrap().sync().unwrap();
+    match disk.open_filesystem(dir.path()) {
+        Err(error) if error.kind() == io::ErrorKind::Unsupported => testkit::cannot_run(error),
+        opened => opened.unwrap().sync().unwrap(),
+    }
     let identity = disk.cache_identity(dir.path()).unwrap();
     assert_eq!(disk.cache_identity(dir.path()).unwrap(), identity);
     // The other mount has another identity, if it exists and the kernel numbers mounts.

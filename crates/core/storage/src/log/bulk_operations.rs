@@ -1,7 +1,7 @@
 //! Opens, creates, closes and deletes many logs on several threads and with few syncs.
 //!
 //! Syncing the filesystem costs about as much as syncing a few files, and covers all logs. No log is handed out before
-//! that.
+//! that. Where the filesystem can't be synced as a whole, each log syncs its own files.
 
 use std::io;
 use std::path::PathBuf;
@@ -98,18 +98,18 @@ impl LogDir {
     /// [`Log::begin_common_flush`] began before.
     ///
     /// # Errors
-    /// Any error fails the log directory. `Unsupported` if the system would not report errors of such a sync.
+    /// Any error fails the log directory.
+    ///
+    /// # Panics
+    /// Unless [`LogDir::can_sync_filesystem`].
     pub fn sync_all(&self) -> Result<(), CloseError> {
         self.check()?;
-        if !self.disk().sync_filesystem_reports_errors() {
-            return Err(io::Error::from(io::ErrorKind::Unsupported).into());
-        }
         Ok(self.watch_sync(self.sync_filesystem())?)
     }
 
-    /// Returns whether `logs` logs are few enough to be synced file by file instead of with their filesystem.
+    /// Returns whether `logs` logs are synced file by file instead of with their filesystem.
     fn syncs_each(&self, logs: usize) -> bool {
-        logs <= FEW || !self.disk().sync_filesystem_reports_errors()
+        logs <= FEW || !self.can_sync_filesystem()
     }
 
     /// Makes the logs in `opened` durable, with one sync of the filesystem if a log needs it, and stores up to which
@@ -153,7 +153,8 @@ impl LogDir {
     /// others, but a failed sync fails the log directory.
     pub fn create_logs(self: &Arc<Self>, wanted: Vec<NewLog>, threads: usize) -> Vec<Result<Log, OpenError>> {
         if self.syncs_each(wanted.len()) {
-            return wanted.into_iter().map(|new| Log::create(self, &new.name, new.topic_id, new.config)).collect();
+            let threads = if wanted.len() <= FEW { 1 } else { threads };
+            return side_by_side(wanted, threads, |new| Log::create(self, &new.name, new.topic_id, new.config));
         }
         // First, so that no crash leaves a new log with the offsets of an earlier one of its name.
         if let Err(error) = self.checkpoints().forget(wanted.iter().map(|new| new.name.as_str())) {
@@ -167,7 +168,8 @@ impl LogDir {
     /// `logs`.
     pub fn close_logs(&self, logs: Vec<Log>, threads: usize) -> Vec<Result<(), CloseError>> {
         if self.syncs_each(logs.len()) {
-            return logs.into_iter().map(Log::close).collect();
+            let threads = if logs.len() <= FEW { 1 } else { threads };
+            return side_by_side(logs, threads, Log::close);
         }
         let finish = |mut log: Log| {
             self.check()?;

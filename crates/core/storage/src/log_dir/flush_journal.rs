@@ -12,8 +12,12 @@
 //!
 //! The replay runs before any log is opened. Recovery then finds the segments as if each had been synced.
 //!
-//! A full file is removed in the background, after a sync of the filesystem has made its bytes durable in their
-//! segments. Files go oldest first, because a later one may void entries of an earlier one.
+//! A file is *closed* when it is full, and by [`LogDir::expire_flush_journal`], because it may have records that were
+//! deleted since. One sync of the filesystem makes the bytes of all files that were closed before it durable in their
+//! segments. These files are then removed, oldest first, because a later one may void entries of an earlier one.
+//!
+//! So a log directory whose filesystem can't be synced as a whole writes no journal. It still replays one that it
+//! finds.
 
 mod replay;
 
@@ -21,6 +25,7 @@ use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use deletion::{DirKind, Reason, delete_file};
 use host::{File, OpenMode};
@@ -30,6 +35,7 @@ use super::flush_journal_state::{JournalFile, JournalWriter};
 use super::{FlushJournal, LastShutdown, LogDir};
 use crate::files;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
+use replay::Replay;
 
 /// The start of the names of the journal's files. A rising number follows.
 const PREFIX: &str = ".ottla-flushes-";
@@ -54,14 +60,20 @@ impl LogDir {
         self.flush_journal().clear()
     }
 
+    /// Removes the files of the flush journal in the background, so that deleted records don't stay in a file that
+    /// never gets full. Costs nothing without such files. An error fails the log directory.
+    pub fn expire_flush_journal(self: &Arc<Self>) {
+        self.in_background(|dir| _ = dir.clear_flush_journal());
+    }
+
     /// Makes all entries durable that were added to the flush journal so far. An error has failed the log directory.
     pub(crate) fn commit_flush_journal(self: &Arc<Self>) -> io::Result<()> {
         let mut writer = self.journal.writer.lock();
         self.flush_journal().commit(&mut writer)?;
-        if writer.file.take_if(|file| file.end >= self.journal.file_bytes).is_some() {
-            let next = writer.next;
+        if writer.file.as_ref().is_some_and(|file| file.end >= self.journal.file_bytes) {
+            self.flush_journal().close_file(&mut writer);
             drop(writer);
-            self.in_background(move |dir| _ = dir.flush_journal().remove_below(next));
+            self.in_background(|dir| _ = dir.flush_journal().remove_closed_files());
         }
         Ok(())
     }
@@ -74,7 +86,7 @@ impl FlushJournal<'_> {
     /// Returns `false` if the journal doesn't take the bytes, so that the caller must sync the file.
     pub(crate) fn add(self, log: &str, segment: Offset, file: &File, positions: Range<u32>) -> bool {
         // Removing a file of the journal relies on a sync of the filesystem.
-        if positions.len() > ENTRY_BYTES_MAX || !self.0.disk.sync_filesystem_reports_errors() {
+        if positions.len() > ENTRY_BYTES_MAX || !self.0.can_sync_filesystem() {
             return false;
         }
         let mut pending = self.0.journal.pending.lock();
@@ -110,11 +122,11 @@ impl FlushJournal<'_> {
         self.commit(&mut self.0.journal.writer.lock()).map(|()| true)
     }
 
-    /// Makes all segments independent of the journal, and removes its files.
+    /// Makes all segments independent of the journal, and removes its files. Later commits don't wait for that, and
+    /// begin a new file.
     pub(crate) fn clear(self) -> io::Result<()> {
-        let mut writer = self.0.journal.writer.lock();
-        writer.file = None;
-        if *self.0.journal.oldest.lock() == writer.next { Ok(()) } else { self.remove_below(writer.next) }
+        self.close_file(&mut self.0.journal.writer.lock());
+        self.remove_closed_files()
     }
 
     /// Puts the bytes of the last process's journal back into their segments if `stop` may have taken them, and removes
@@ -127,11 +139,18 @@ impl FlushJournal<'_> {
         if numbers.is_empty() {
             return Ok(());
         }
-        if stop.may_have_lost_writes() {
-            replay::run(&self.0.disk, &self.0.path, numbers.iter().map(|number| self.path(*number)))?;
+
+        // Even if the page cache still has the bytes, the journal is their only copy on the disk.
+        let replay = Replay { writes: stop.may_have_lost_writes(), syncs: !self.0.can_sync_filesystem() };
+        replay.run(&self.0.disk, &self.0.path, numbers.iter().map(|number| self.path(*number)))?;
+        if !replay.syncs {
+            self.0.sync_filesystem()?;
         }
-        self.0.watch_sync(self.0.sync_filesystem())?;
-        numbers.into_iter().try_for_each(|number| self.remove(number))
+
+        for number in numbers {
+            self.remove(number)?;
+        }
+        Ok(())
     }
 
     fn sync_segments(self, segments: &[(&str, Offset)]) -> io::Result<()> {
@@ -154,8 +173,8 @@ impl FlushJournal<'_> {
             Ok(file) => self.0.watch_sync(file.sync_data()),
             // A sync of the filesystem needs neither space nor a descriptor, and makes the same bytes durable.
             Err(error) if !self.0.failed() && (is_storage_full(&error) || is_out_of_descriptors(&error)) => {
-                writer.file = None;
-                self.remove_below(writer.next)
+                self.close_file(writer);
+                self.sync_and_remove(&mut self.0.journal.oldest.lock())
             }
             Err(error) => self.0.watch_sync(Err(error)),
         }
@@ -186,9 +205,27 @@ impl FlushJournal<'_> {
         Ok(file)
     }
 
-    /// Syncs the filesystem, and removes the files below the number `end`, which take no more commits.
-    fn remove_below(self, end: u64) -> io::Result<()> {
+    /// Lets the next commit begin a new file.
+    fn close_file(self, writer: &mut JournalWriter) {
+        writer.file = None;
+        self.0.journal.closed_below.store(writer.next, Ordering::Release);
+    }
+
+    /// Removes all closed files with one sync of the filesystem. Makes no sync if an earlier call has removed them.
+    fn remove_closed_files(self) -> io::Result<()> {
         let mut oldest = self.0.journal.oldest.lock();
+        if *oldest == self.0.journal.closed_below.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        self.sync_and_remove(&mut oldest)
+    }
+
+    /// Syncs the filesystem, and removes the files from the number `oldest` on that were closed before that.
+    fn sync_and_remove(self, oldest: &mut u64) -> io::Result<()> {
+        // Before the sync, which may miss bytes of a file that is closed while it runs.
+        let end = self.0.journal.closed_below.load(Ordering::Acquire);
+        assert!(*oldest <= end, "only closed files are removed");
+
         // An earlier sync may have got the only report of a write error.
         self.0.check().map_err(io::Error::other)?;
         self.0.change_whole(|| {

@@ -1,6 +1,7 @@
 //! The state in memory of a log directory's flush journal.
 
 use std::collections::HashMap;
+use std::sync::atomic::AtomicU64;
 
 use host::File;
 use parking_lot::Mutex;
@@ -18,6 +19,9 @@ pub(super) struct FlushJournalState {
     pub(super) pending: Mutex<PendingEntries>,
     /// Held from the time at which a commit takes the pending entries until they are durable.
     pub(super) writer: Mutex<JournalWriter>,
+    /// The files below this number take no more commits. Changed only with `writer` held, and read without it, so that
+    /// no removal waits for a commit.
+    pub(super) closed_below: AtomicU64,
     /// The number of the oldest file that may exist. Held while files are removed.
     pub(super) oldest: Mutex<u64>,
 }
@@ -55,6 +59,12 @@ impl Default for FlushJournalState {
 
 impl FlushJournalState {
     pub(super) fn with_file_bytes(file_bytes: u64) -> FlushJournalState {
-        FlushJournalState { file_bytes, pending: Mutex::default(), writer: Mutex::default(), oldest: Mutex::default() }
+        FlushJournalState {
+            file_bytes,
+            pending: Mutex::default(),
+            writer: Mutex::default(),
+            closed_below: AtomicU64::new(0),
+            oldest: Mutex::default(),
+        }
     }
 }

@@ -78,7 +78,7 @@ impl<'a> DeletedTopics<'a> {
             return Ok(());
         }
         self.0.check().map_err(io::Error::other)?;
-        let syncs_each = topics.len() <= FEW || !self.0.disk.sync_filesystem_reports_errors();
+        let syncs_each = topics.len() <= FEW || !self.0.can_sync_filesystem();
         let (mut state, mut stored) = (self.0.kept.state.lock(), Vec::new());
         for mut topic in topics {
             // A crash may have come between an earlier note and the rename, when the checkpoints had lost the log.

@@ -58,6 +58,29 @@ fn the_mark_of_a_clean_shutdown_implies_that_all_records_are_durable() {
 }
 
 #[test]
+fn many_logs_are_durable_on_a_filesystem_that_syncs_only_single_files() {
+    let sim = SimDisk::new().without_filesystem_sync();
+    let dir = log_dir(&sim);
+    let logs = written(&dir);
+    let created = log_dir(&sim.power_failure(PowerLossOutcome::None));
+    for log in &logs {
+        assert_eq!(created.topic_id(log.name()).unwrap(), Some(TOPIC_ID));
+    }
+
+    let names: Vec<_> = wanted().into_iter().map(|new| (new.name, new.config)).collect();
+    let reopened = sim.fork_after_process_crash().without_filesystem_sync();
+    assert!(log_dir(&reopened).open_logs(&names, LastShutdown::Unknown, 2, &|_| {}).iter().all(Result::is_ok));
+    assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
+
+    for synced in [reopened, sim] {
+        let cut = log_dir(&synced.power_failure(PowerLossOutcome::None));
+        for log in cut.open_logs(&names, LastShutdown::PowerFailure, 1, &|_| {}) {
+            assert_eq!(read_all(&log.unwrap().reader()).unwrap(), expected(&batches(), 0));
+        }
+    }
+}
+
+#[test]
 fn closing_an_untouched_log_writes_nothing() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::mpsc::sync_channel;
 
 use host::sim::{CrashModel, DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
-use host::{Disk, SimDisk};
+use host::{Disk, Pool, SimDisk};
 use record::{Compression, Offset};
 
 use super::compaction::{compact, keyed};
@@ -33,8 +34,12 @@ struct Story {
 
 impl Story {
     fn new(model: CrashModel, names: &[&str]) -> Story {
-        let sim = SimDisk::with_crash_model(model);
-        let dir = Arc::new(Arc::into_inner(log_dir(&sim)).unwrap().with_journal_file_bytes(1200));
+        Story::on(SimDisk::with_crash_model(model), Pool::inline(), names)
+    }
+
+    fn on(sim: SimDisk, background: Pool, names: &[&str]) -> Story {
+        let dir = Arc::into_inner(log_dir(&sim)).unwrap();
+        let dir = Arc::new(dir.with_journal_file_bytes(1200).with_background(background));
         dir.session().begin_session().unwrap();
         let logs = names.iter().map(|name| Log::create(&dir, name, TOPIC_ID, config()).unwrap()).collect();
         dir.session().recovery_is_complete().unwrap();
@@ -119,8 +124,12 @@ fn recovered(sim: &SimDisk) -> Result<Contents, String> {
 }
 
 fn has_journal(sim: &SimDisk) -> bool {
+    journal_file_count(sim) > 0
+}
+
+fn journal_file_count(sim: &SimDisk) -> usize {
     let entries = Disk::sim(sim.clone()).read_dir(Path::new("/data")).unwrap();
-    entries.iter().any(|entry| entry.name.starts_with(".ottla-flushes"))
+    entries.iter().filter(|entry| entry.name.starts_with(".ottla-flushes")).count()
 }
 
 /// Returns a story with a truncation, rolls, a deletion, a compaction and a restart of a log between its rounds.
@@ -182,6 +191,74 @@ fn a_power_failure_after_a_crash_of_the_process_loses_nothing() {
     let restarted = story.sim.fork_after_process_crash();
     assert_eq!(recovered(&restarted), Ok(contents(&story.logs)));
     assert_eq!(recovered(&restarted.power_failure(PowerLossOutcome::None)), Ok(contents(&story.logs)));
+}
+
+#[test]
+fn a_filesystem_that_syncs_only_single_files_gets_no_journal() {
+    let mut story = Story::on(SimDisk::new().without_filesystem_sync(), Pool::inline(), &NAMES);
+    for _ in 0..3 {
+        story.round();
+        assert!(!has_journal(&story.sim));
+    }
+    assert_eq!(story.check(0), Ok(()));
+}
+
+#[test]
+fn a_filesystem_that_syncs_only_single_files_has_the_segments_synced_before_the_journal_goes() {
+    let mut story = Story::new(CrashModel::Posix, &NAMES);
+    story.round();
+    assert!(has_journal(&story.sim));
+
+    for stopped in [story.sim.power_failure(PowerLossOutcome::None), story.sim.fork_after_process_crash()] {
+        let restarted = stopped.without_filesystem_sync();
+        assert_eq!(recovered(&restarted), Ok(contents(&story.logs)));
+        for crashed in restarted.crash_points() {
+            let cut = crashed.power_failure(PowerLossOutcome::None).without_filesystem_sync();
+            assert_eq!(recovered(&cut), Ok(contents(&story.logs)));
+        }
+    }
+}
+
+#[test]
+fn a_file_that_is_not_full_expires_and_an_idle_directory_makes_no_sync() {
+    let mut story = Story::new(CrashModel::Posix, &NAMES);
+    for _ in 0..2 {
+        story.round();
+        assert!(has_journal(&story.sim));
+        story.step(|story| story.dir.expire_flush_journal());
+        assert!(!has_journal(&story.sim.power_failure(PowerLossOutcome::None)));
+    }
+
+    let syncs = story.syncs();
+    story.dir.expire_flush_journal();
+    assert_eq!(story.syncs(), syncs);
+    assert_eq!(story.check(1), Ok(()));
+}
+
+#[test]
+fn one_sync_of_the_filesystem_serves_all_closed_files() {
+    let mut story = Story::on(SimDisk::new(), Pool::new("background", 1).unwrap(), &NAMES);
+    // The background thread is busy, as with a slow sync, while files fill. A later file voids entries of the first.
+    let (resume, resumed) = sync_channel::<()>(0);
+    story.dir.in_background(move |_| _ = resumed.recv());
+    story.round();
+    story.round();
+    story.round();
+    story.step(|story| drop(story.logs[0].truncate_to(Offset(1)).unwrap()));
+    while journal_file_count(&story.sim) < 4 {
+        story.round();
+    }
+
+    let syncs = story.sim.call_count(DiskOperationKind::SyncFilesystem);
+    story.step(|story| {
+        let (finish, finished) = sync_channel(1);
+        story.dir.in_background(move |_| finish.send(()).unwrap());
+        drop(resume);
+        finished.recv().unwrap();
+    });
+    assert_eq!(story.sim.call_count(DiskOperationKind::SyncFilesystem) - syncs, 1);
+    assert!(journal_file_count(&story.sim) <= 1, "only the open file stays");
+    assert_eq!(story.check(1), Ok(()));
 }
 
 #[test]

@@ -91,7 +91,7 @@ fn examine_one(
     let entries = match disk.read_dir(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            absent(dir, findings);
+            absent(disk, dir, findings);
             findings.extend(lost.err().map(|error| DoctorFinding::fail("identity", error, "nothing was changed")));
             return false;
         }
@@ -131,14 +131,14 @@ fn examine_one(
         findings.push(DoctorFinding::ok("shutdown", format!("{text}{how}")));
     }
     disk_space(dir, findings);
-    filesystem(dir, findings);
+    filesystem(disk, dir, findings);
     cleaned_dir(dir, findings);
     damage(disk, dir, findings);
     is_running
 }
 
 /// Checks whether the first start can create the missing directory `dir`, and whether its disk is suitable.
-fn absent(dir: &Path, findings: &mut Vec<DoctorFinding>) {
+fn absent(disk: &Disk, dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let parent =
         dir.ancestors().skip(1).map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent });
     let Some(parent) = parent.into_iter().find(|parent| system::space(parent).is_ok()) else { return };
@@ -156,7 +156,7 @@ fn absent(dir: &Path, findings: &mut Vec<DoctorFinding>) {
         }
     });
     disk_space(parent, findings);
-    filesystem(parent, findings);
+    filesystem(disk, parent, findings);
     cleaned_dir(dir, findings);
 }
 
@@ -228,7 +228,7 @@ fn disk_space(dir: &Path, findings: &mut Vec<DoctorFinding>) {
     }
 }
 
-fn filesystem(dir: &Path, findings: &mut Vec<DoctorFinding>) {
+fn filesystem(disk: &Disk, dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let Ok(Some(mount)) = system::mount_of(dir) else { return };
     let text = format!("{} on {}", mount.kind, mount.point);
     let has = |option: &str| mount.options.iter().any(|known| known == option);
@@ -246,6 +246,13 @@ fn filesystem(dir: &Path, findings: &mut Vec<DoctorFinding>) {
             "filesystem",
             text,
             "a power failure may lose flushed records; mount it with barriers",
+        ));
+    } else if !disk.sync_filesystem_is_complete(dir).unwrap_or(false) {
+        findings.push(DoctorFinding::warn(
+            "filesystem",
+            format!("{text}: syncfs is not known to work there, so the broker syncs each file on its own"),
+            "--durable, startup, shutdown and the creation of topics are slower with many partitions, and records are \
+             durable only if the filesystem obeys fsync; ext4, xfs and btrfs have neither limit",
         ));
     } else {
         findings.push(DoctorFinding::ok("filesystem", text));

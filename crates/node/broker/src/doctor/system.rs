@@ -76,7 +76,8 @@ fn kernel() -> DoctorFinding {
         return DoctorFinding::warn(
             "kernel",
             text,
-            "startup and the creation of topics flush each file on its own, which is slow; use a newer kernel",
+            "the broker syncs each file on its own, so --durable, startup, shutdown and the creation of topics are \
+             slower with many partitions; use a newer kernel",
         );
     }
     match disk.cache_identity(std::path::Path::new("/")) {

@@ -152,6 +152,7 @@ impl PeriodicTasks {
                 self.dir.losses().check_loss_notes();
             }
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
+            PeriodicTaskKind::FlushJournal => self.dir.expire_flush_journal(),
             PeriodicTaskKind::Retention => self.apply_retention(jumps, &ViewMark::default()),
             PeriodicTaskKind::Producers => self.each(|partition| partition.upkeep().expire_producers(expiry)),
             PeriodicTaskKind::Trust => self.each(|partition| partition.reader().age_trust()),

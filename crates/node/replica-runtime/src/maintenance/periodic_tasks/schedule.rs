@@ -12,6 +12,9 @@ pub const OPEN_OFFLINE_INTERVAL: Duration = Duration::from_secs(30);
 /// The interval at which trust ages. Bytes are sent unseen for one to two intervals after they were written or
 /// verified. The kernel writes pages to the disk after 30 s, and can't evict them before.
 const TRUST_INTERVAL: Duration = Duration::from_secs(15);
+/// The interval at which the files of the flush journal are removed. It bounds the time for which they keep records
+/// that were deleted, and costs one sync of the filesystem.
+const FLUSH_JOURNAL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A periodic task for the logs of one log directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +25,8 @@ pub enum PeriodicTaskKind {
     DiskSpace,
     /// Flushes the logs for which `flush.ms` or `flush.messages` demand it.
     Flush,
+    /// Removes the files of the flush journal, also if they are not full.
+    FlushJournal,
     /// Removes the records that `retention.ms` and `retention.bytes` no longer keep.
     Retention,
     /// Removes the state of idempotent producers that appended nothing for `producer.id.expiration.ms`.
@@ -37,7 +42,7 @@ pub enum PeriodicTaskKind {
 
 /// The time at which each periodic task is due next, on the monotonic clock.
 #[derive(Debug)]
-pub struct TaskSchedule([ScheduledTask; 8]);
+pub struct TaskSchedule([ScheduledTask; 9]);
 
 #[derive(Debug)]
 struct ScheduledTask {
@@ -65,6 +70,7 @@ impl TaskSchedule {
             entry(PeriodicTaskKind::Trash, Duration::ZERO, CHECK_INTERVAL),
             entry(PeriodicTaskKind::DiskSpace, Duration::ZERO, CHECK_INTERVAL),
             entry(PeriodicTaskKind::Flush, Duration::ZERO, intervals.flush_check),
+            entry(PeriodicTaskKind::FlushJournal, FLUSH_JOURNAL_INTERVAL, FLUSH_JOURNAL_INTERVAL),
             entry(PeriodicTaskKind::Retention, intervals.initial_delay, intervals.retention_check),
             entry(PeriodicTaskKind::Producers, intervals.producer_check, intervals.producer_check),
             entry(PeriodicTaskKind::Checkpoints, intervals.initial_delay, checkpoint),
