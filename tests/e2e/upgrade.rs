@@ -6,6 +6,7 @@
 mod content;
 mod continuation;
 mod directories;
+mod flush_journal;
 mod format1;
 mod members;
 mod release;

@@ -10,9 +10,9 @@ use harness::clocks::Clocks;
 use harness::connection::Connection;
 use kafka_protocol::messages::CreateDelegationTokenRequest;
 
-use super::members;
-use super::release::{WITH_BACKUPS, WITH_LINKS};
+use super::release::{WITH_BACKUPS, WITH_FLUSH_JOURNAL, WITH_LINKS};
 use super::site::Site;
+use super::{flush_journal, members};
 use crate::client_library::{block_on, connect};
 use crate::groups::find_coordinator;
 use crate::queues::records::worker::{ACCEPT, Jobs, REJECT, RELEASE};
@@ -53,6 +53,11 @@ pub fn fill(site: &mut Site<'_>, clocks: &[Clocks], source_address: &str) {
     if site.release.is_at_least(WITH_BACKUPS) {
         write_schemas(site);
         write_queue(site);
+    }
+    if site.release.is_at_least(WITH_FLUSH_JOURNAL) {
+        write_rules(site);
+    }
+    if site.release.is_at_least(WITH_BACKUPS) {
         write_copies(site);
     }
     // The backup lacks what follows.
@@ -62,6 +67,10 @@ pub fn fill(site: &mut Site<'_>, clocks: &[Clocks], source_address: &str) {
         create_link(site);
     }
     site.until_in_sync();
+    // Last, because a node may remove the files of its flush journal after a while.
+    if site.release.is_at_least(WITH_FLUSH_JOURNAL) {
+        flush_journal::write(site);
+    }
 }
 
 /// Appends `batch` to partition 0 of `topic`, and returns its offset.
@@ -286,6 +295,13 @@ fn write_queue(site: &Site<'_>) {
     assert_eq!(worker.await_records(), [(0, 6, 1)]);
     worker.close(&[(0, 1, ACCEPT), (2, 2, RELEASE), (3, 3, REJECT), (4, 4, ACCEPT), (5, 6, RELEASE)]);
     append_at(site, "jobs", 1, &[Record::of("job 7")]);
+}
+
+/// Sets a rule for topics, and has the schema ids of the topic `invoices` validated.
+fn write_rules(site: &Site<'_>) {
+    site.run("config alter --broker-defaults --set ottla.topic.rule.narrow=topic.partitions<=50", "");
+    site.run("config alter --broker-defaults --set ottla.topic.rule.narrow.message=too-wide", "");
+    site.run("topic alter invoices --set confluent.value.schema.validation=true", "");
 }
 
 /// Makes a fork, and a backup of two runs, between which the topic `gone` is deleted.

@@ -10,9 +10,10 @@ use serde_json::{Value, json};
 
 use super::content::{SCHEMAS, append};
 use super::members;
-use super::release::{WITH_BACKUPS, WITH_LINKS};
+use super::release::{WITH_BACKUPS, WITH_FLUSH_JOURNAL, WITH_LINKS};
 use super::site::Site;
 use crate::client_library::{block_on, connect};
+use crate::configs::dynamic::ConfigCalls as _;
 use crate::groups::member::text;
 use crate::transactions::writer::{ATTRIBUTES_AT, TRANSACTIONAL};
 
@@ -39,8 +40,24 @@ pub fn assert_clients_go_on(site: &Site<'_>) {
         assert_tiering_goes_on(site);
         assert_link_goes_on(site);
     }
+    if site.release.is_at_least(WITH_FLUSH_JOURNAL) {
+        assert_rules_hold(site);
+        site.run("produce durable --partition 0", "next\n");
+        assert!(site.run("consume durable --partition 0", "").ends_with("\nnext\n"));
+        site.nodes.assert_equal_logs("durable");
+    }
     site.nodes.assert_equal_logs("events");
     site.nodes.assert_equal_logs("orders");
+}
+
+/// Asserts that a topic of the site's only node gets three replicas and `min.insync.replicas=2` when two nodes join.
+pub fn assert_topics_grow(site: &mut Site<'_>) {
+    site.join();
+    site.join();
+
+    site.nodes.until("events", "it has grown", |partitions| partitions[0].isr.len() == 3);
+    let mut connection = site.nodes.connection();
+    assert_eventually!(connection.config("events", "min.insync.replicas").0 == "2", "one replica in sync suffices");
 }
 
 fn field(objects: &[Value], name: &str) -> Vec<Value> {
@@ -112,6 +129,14 @@ fn assert_registry_goes_on(site: &Site<'_>) {
     };
     assert_eq!(SCHEMAS.map(|(subject, format, schema)| register(subject, format, schema)), [1, 2, 3, 4]);
     assert!(register("later", "avro", r#""long""#) > 5);
+}
+
+/// The stored rule refuses a topic, and the leader of `invoices` refuses a record without a schema id.
+fn assert_rules_hold(site: &Site<'_>) {
+    for (line, reason) in [("topic create wide --partitions 51", "too-wide"), ("produce invoices", "INVALID_RECORD")] {
+        let ended = run(&mut site.command(&site.nodes.addresses(), line), b"no schema id\n");
+        assert!(!ended.status.success() && String::from_utf8_lossy(&ended.stderr).contains(reason), "{ended:?}");
+    }
 }
 
 /// The record on the disk follows the older ones into the store.

@@ -7,9 +7,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use harness::clocks::Clocks;
 use harness::{ottla_binary, repository_path, revision, unused_address};
 
-use super::release::{Release, WITH_BACKUPS};
+use super::release::{Release, WITH_BACKUPS, WITH_FLUSH_JOURNAL};
 use super::site::Site;
-use super::{content, continuation, state};
+use super::{content, continuation, flush_journal, state};
 
 /// Makes a module with tests for the directories of each release.
 macro_rules! tests_of_releases {
@@ -45,6 +45,7 @@ tests_of_releases! {
     of_0_5_0: "0.5.0",
     of_0_16_0: "0.16.0",
     of_0_40_0: "0.40.0",
+    of_0_41_0: "0.41.0",
 }
 
 #[test]
@@ -104,6 +105,9 @@ impl Stored<'_> {
         let written = state::read(&site);
         fs::create_dir_all(&self.dir).unwrap();
         site.kill();
+        if self.release.is_at_least(WITH_FLUSH_JOURNAL) {
+            flush_journal::lose_other_copies(&site);
+        }
         site.pack(&self.file("-killed.tar.gz"));
         site.start_again();
         state::assert_same(&written, &state::read(&site));
@@ -134,11 +138,14 @@ impl Stored<'_> {
 
     /// Checks the stopped nodes, and their backup.
     fn assert_opens_after_stop(&self) {
-        let (site, expected) = self.open("-stopped.tar.gz");
+        let (mut site, expected) = self.open("-stopped.tar.gz");
         if self.release.is_at_least(WITH_BACKUPS) {
             assert_backup_is_whole(&site, &expected);
         }
         continuation::assert_clients_go_on(&site);
+        if site.has_growing_topics() {
+            continuation::assert_topics_grow(&mut site);
+        }
     }
 }
 
@@ -179,9 +186,17 @@ fn in_backup(state: &[String]) -> Vec<String> {
         "schema",
         "decoded",
     ];
-    // The first two topics are younger than the backup, and a restore writes to the third. No backup has the rest.
-    const LEFT_OUT: [&str; 7] =
-        [" pending", " remote", " _schemas", " __", " broker 1:", " client metrics ", " brokers: min.insync"];
+    // The first three topics are younger than the backup, and a restore writes to the fourth. No backup has the rest.
+    const LEFT_OUT: [&str; 8] = [
+        " pending",
+        " remote",
+        " durable",
+        " _schemas",
+        " __",
+        " broker 1:",
+        " client metrics ",
+        " brokers: min.insync",
+    ];
     let has_kind = |line: &&String| KINDS.contains(&line.split(' ').next().unwrap());
     let lines = state.iter().filter(has_kind).filter(|line| !LEFT_OUT.iter().any(|part| line.contains(part)));
     // The leader epochs of committed offsets mean nothing in another cluster.

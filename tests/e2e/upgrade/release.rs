@@ -8,6 +8,8 @@ pub struct Release<'a>(pub &'a str);
 pub const WITH_BACKUPS: Release<'_> = Release("0.16.0");
 /// The first release with tiered topics and links.
 pub const WITH_LINKS: Release<'_> = Release("0.40.0");
+/// The first release with a flush journal, growing topics, rules for topics, and the validation of schema ids.
+pub const WITH_FLUSH_JOURNAL: Release<'_> = Release("0.41.0");
 
 impl Release<'_> {
     /// Returns whether this release is `other` or a later one.

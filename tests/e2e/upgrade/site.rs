@@ -12,7 +12,7 @@ use kafka_protocol::protocol::Request;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::release::{Release, WITH_LINKS};
+use super::release::{Release, WITH_FLUSH_JOURNAL, WITH_LINKS};
 use crate::cli::json_lines;
 use crate::groups::member::text;
 use crate::replication::Nodes;
@@ -62,6 +62,8 @@ pub struct Site<'a> {
     binary: PathBuf,
     /// The addresses of each node: for nodes and tests, and for logins.
     addresses: Vec<[String; 2]>,
+    /// The nodes' `default.replication.factor`. Without one, topics grow as nodes join.
+    replication_factor: Option<usize>,
     home: TempDir,
 }
 
@@ -70,7 +72,9 @@ impl<'a> Site<'a> {
     pub fn new(release: Release<'a>, binary: &Path, count: usize, mut address: impl FnMut() -> String) -> Site<'a> {
         let home = tempfile::Builder::new().prefix("ottla-upgrade-").tempdir().unwrap();
         let addresses = (0..count).map(|_| [address(), address()]).collect();
-        Site { release, nodes: Nodes::of(Vec::new()), source: None, binary: binary.to_owned(), addresses, home }
+        let replication_factor = if count == 1 && release.is_at_least(WITH_FLUSH_JOURNAL) { None } else { Some(count) };
+        let nodes = Nodes::of(Vec::new());
+        Site { release, nodes, source: None, binary: binary.to_owned(), addresses, replication_factor, home }
     }
 
     /// Unpacks `archive`, and starts its `count` nodes with the present binary on free ports.
@@ -97,6 +101,20 @@ impl<'a> Site<'a> {
         }
     }
 
+    /// Starts a further node, which joins the cluster.
+    pub fn join(&mut self) {
+        self.addresses.push([unused_address(), unused_address()]);
+        let id = self.addresses.len() as i32;
+        let mut node = self.node(id, 1..id);
+        node.start_again();
+        self.nodes.add(node);
+    }
+
+    /// Returns whether the release has marked the topics, so that they get more replicas as nodes join.
+    pub fn has_growing_topics(&self) -> bool {
+        self.replication_factor.is_none()
+    }
+
     /// Starts the cluster that the profile `source` names.
     pub fn start_source(&mut self, address: &str) {
         let mut source = self.broker("source", &[address.to_owned(), unused_address()], &[]);
@@ -108,7 +126,8 @@ impl<'a> Site<'a> {
 
     /// Returns the node `id`, which has no process yet and knows the nodes `others`.
     fn node(&self, id: i32, others: impl Iterator<Item = i32>) -> Broker {
-        let mut settings = vec![format!("default.replication.factor={}", self.addresses.len())];
+        let mut settings =
+            Vec::from_iter(self.replication_factor.map(|count| format!("default.replication.factor={count}")));
         let others: Vec<&str> = others.map(|other| &*self.addresses[other as usize - 1][0]).collect();
         if !others.is_empty() {
             settings.push(format!("controller.quorum.bootstrap.servers={}", others.join(",")));
