@@ -6,6 +6,7 @@ mod last_batch;
 mod missing_segments;
 mod queues;
 mod readers;
+pub(super) mod removed_files;
 mod salvage;
 
 use std::fs::{self, File};

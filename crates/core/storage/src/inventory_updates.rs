@@ -24,7 +24,7 @@ impl SharedLog {
         let version = InventoryVersion {
             segments: list.all().len(),
             durable_segment: self.listed_end(sealed).segment,
-            is_replicated: list.all()[0].files().stops_at_missing_batches(),
+            is_replicated: list.all()[0].files().has_other_copy(),
         };
         if sealed.inventory.map_or(version.segments > 1, |written| written != version)
             && self.store_inventory(sealed)?
@@ -67,7 +67,7 @@ impl SharedLog {
             return Ok(true);
         }
         let compacted_below = offset_gaps::compacted_below(log.disk(), log.dir())?;
-        let new = Inventory { compacted_below, is_replicated: log.stops_at_missing_batches(), entries };
+        let new = Inventory { compacted_below, is_replicated: log.has_other_copy(), entries };
         // The entries of damaged segments can't be made again from their files.
         let durable = if list.all().iter().any(|segment| segment.is_damaged()) { Durable::Yes } else { Durable::No };
         if new == old { Ok(true) } else { new.store(log.disk(), log.dir(), durable) }

@@ -110,8 +110,8 @@ pub use reader::verification::Verification;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
 pub use repair::{
-    RepairError, RepairOptions, RepairSource, SalvagePlan, TransactionAtGap, TransactionRebuild, TransactionResults,
-    Verdict,
+    FirstEpochs, RepairError, RepairOptions, RepairSource, SalvagePlan, TransactionAtGap, TransactionRebuild,
+    TransactionResults, Verdict,
 };
 pub use scrub::{DamagedSegment, LogScrub, SealedSegment};
 pub use segment::Damage;

@@ -8,7 +8,7 @@
 //! - Losses: `missing_logs` tells a lost log from one that was never created, and `loss_notes` remembers lost records
 //!   for the operator. `clock_note` keeps a restart from hiding a jump of the clock.
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log. `moved_by_hand` finds the
-//!   offsets of a log that somebody has moved here.
+//!   offsets of a log that somebody has moved here. `checkpoints` also tells missing oldest segments from deleted ones.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
 //!   two logs, and `old_message_format` finds logs that only Kafka reads. `kept_logs` keeps the logs of deleted topics
 //!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are
@@ -116,6 +116,8 @@ pub struct LogDir {
     cut: Mutex<BTreeSet<PathBuf>>,
     recovery_points: OffsetCheckpointFile,
     log_start_offsets: OffsetCheckpointFile,
+    /// The names of the logs that may begin with any segment when they are opened next.
+    accepted_late_starts: Mutex<HashSet<String>>,
     high_watermarks: OffsetCheckpointFile,
     /// The offsets up to which the logs are compacted.
     compacted: OffsetCheckpointFile,
@@ -174,6 +176,7 @@ impl LogDir {
             cut: Mutex::default(),
             recovery_points: OffsetCheckpointFile::new(RECOVERY_POINTS),
             log_start_offsets: OffsetCheckpointFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
+            accepted_late_starts: Mutex::default(),
             high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
             compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
             journal: FlushJournalState::default(),

@@ -181,6 +181,9 @@ impl FutureLog {
     }
 
     fn open(&self, dir: &Arc<LogDir>, config: &Arc<LogConfig>, stop: LastShutdown) -> Result<Log, OpenError> {
+        if !self.reader.segment_list().all()[0].files().has_other_copy() {
+            dir.checkpoints().accept_late_start(&self.name);
+        }
         Log::open(dir, &self.name, Arc::clone(config), stop)
     }
 

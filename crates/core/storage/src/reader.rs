@@ -58,10 +58,10 @@ impl LogReader {
         self.shared.segments.load_full()
     }
 
-    /// Sets whether all readers of the log fail with [`ReadError::Corrupt`] where a segment lacks batches, because
-    /// another replica may have them. By default they continue with the next segment.
-    pub fn stop_at_missing_batches(&self, stops: bool) {
-        self.segment_list().all()[0].files().stop_at_missing_batches(stops);
+    /// Sets whether another replica may have the records of this log. If none may, as by default, the removal of the
+    /// oldest files is no damage.
+    pub fn set_replicated(&self, is_replicated: bool) {
+        self.segment_list().all()[0].files().set_replicated(is_replicated);
     }
 
     /// Lists the durable segments in a file, so that a start notices their loss. Does no I/O if nothing has changed.
@@ -234,7 +234,7 @@ impl LogReader {
         for segment in list.from(offset) {
             let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(BatchHeaderScanError::Io);
             match scan.and_then(|scan| scan.find_to_read(offset)).map_err(|error| segment.scan_error(error)) {
-                // Somebody has removed the file. As in Kafka, the next segment takes its place.
+                // Somebody has removed the file. A read from the position decides whether that is damage.
                 Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {}
                 Err(error) => return Err(error),
                 Ok(Some(batch)) => {

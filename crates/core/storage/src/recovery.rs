@@ -20,9 +20,10 @@
 //!   nothing that was read after the first one. [`RecoverySyncMode`] tells who does that. The exception is the death of
 //!   a process when nobody asked for flushes: then the log is as before, in the page cache above its recovery point.
 //!
-//! The log starts at the offset in the checkpoint, or at its first segment if that begins above. As in Kafka, a start
-//! beyond the end leaves an empty log that begins there: a power failure took records that were deleted anyway, and
-//! their offsets must not be assigned twice. Segments below the start stay until retention looks at them.
+//! The log starts at the offset in the checkpoint. If its first segment begins above, the earlier ones are lost
+//! (`missing_segments`), or the log may begin late and starts there. As in Kafka, a start beyond the end leaves an
+//! empty log that begins there: a power failure took records that were deleted anyway, and their offsets must not be
+//! assigned twice. Segments below the start stay until retention looks at them.
 //!
 //! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and
 //! `producers_and_epochs`. `closed_log` skips them for a log that a clean shutdown has described.
@@ -118,10 +119,12 @@ fn try_open(
     // This process may have had the log open before, and recovery may shorten it.
     dir.flush_journal().release([name])?;
     let path = dir.path().join(name);
-    let stop = if dir.arrivals().came_after(stop, name)? { LastShutdown::Unknown } else { stop };
+    let has_arrived = dir.arrivals().came_after(stop, name)?;
+    let stop = if has_arrived { LastShutdown::Unknown } else { stop };
     let start = dir.checkpoints().log_start_offset(name)?;
     // Kafka's checkpoint has no checksum, so the offset may be garbage.
     let start = if start <= START_MAX { start } else { Offset(0) };
+    let expected_start = if has_arrived { None } else { dir.checkpoints().expected_start(name)? };
     let files = LogFiles::new(dir.open_files(), &path);
     let recovery_point = dir.checkpoints().recovery_point(name)?;
     let has_recovery_point = recovery_point.is_some();
@@ -130,6 +133,7 @@ fn try_open(
     let opening = RecoveryContext {
         syncs,
         start,
+        expected_start,
         has_recovery_point,
         durable_below,
         ..RecoveryContext::new(dir, &files, config)

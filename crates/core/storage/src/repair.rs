@@ -13,11 +13,13 @@
 //! - The index of aborted transactions is made from the new batches, and so is all that depends on them behind the
 //!   segment (`transaction_rebuild`).
 //! - The files are replaced as by a compaction, so a crash leaves the damaged segment or the repaired one.
+//! - Leader epochs that were lost with the oldest segments are read from the new batches (`first_epochs`).
 //!
 //! Nothing here merges the batches of compacted replicas: each has removed other tombstones and markers. Such a log is
 //! copied as a whole instead.
 
 mod error;
+mod first_epochs;
 mod lost_markers;
 mod patch;
 mod pieces;
@@ -29,6 +31,7 @@ mod transaction_rebuild;
 use crate::compaction::IoThrottle;
 
 pub use error::RepairError;
+pub use first_epochs::FirstEpochs;
 pub use lost_markers::{TransactionAtGap, TransactionResults, Verdict};
 pub use salvage::SalvagePlan;
 pub use sources::RepairSource;

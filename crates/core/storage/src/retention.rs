@@ -92,8 +92,8 @@ pub(crate) fn by_size(
 }
 
 /// Lowers the new log `start` so that missing batches expire only with a later record. Their age is unknown, and other
-/// replicas would delete their copies.
+/// replicas would delete them too.
 pub(crate) fn before_missing(segments: &[Arc<Segment>], start: Offset) -> Offset {
     let below = &segments[..segments.partition_point(|segment| segment.base_offset < start)];
-    below.iter().rev().take_while(|segment| segment.awaits_replica()).last().map_or(start, |first| first.base_offset)
+    below.iter().rev().take_while(|segment| segment.lacks_batches()).last().map_or(start, |first| first.base_offset)
 }

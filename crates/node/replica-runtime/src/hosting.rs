@@ -340,6 +340,7 @@ impl HostedLogs {
                     is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
                     must_exist: staged_logs::is_relied_on(topic, index, self.broker),
                     has_stray: adopted.contains(&log_name(&topic.name, index)),
+                    is_replicated: partition.replicas.len() > 1 + partition.adding_replicas().len(),
                     only_replica: (partition.replicas.len() == 1).then(|| OnlyReplica {
                         index,
                         directory: partition.directory(self.broker),

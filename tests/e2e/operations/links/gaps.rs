@@ -53,7 +53,7 @@ fn copies_wait_for_a_missing_segment_of_an_only_replica() {
     fs::remove_file(&segment).unwrap();
     source.start_again_there();
     on(&target, "link resume old");
-    assert_eq!(records(&source, "holed").len(), 2);
+    assert_refused(&source, "consume holed", "CORRUPT_MESSAGE");
     assert_refused(&source, &backup, "can't read offset 1");
     until_shown(&target, "offset 1 can't be read");
     assert_refused(&target, &format!("{PROMOTE} --timeout 1s"), "offset 1 can't be read");

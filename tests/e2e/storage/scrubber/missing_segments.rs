@@ -65,7 +65,8 @@ fn an_only_replica_serves_the_rest_and_reports_the_loss_until_the_operator_accep
         node.start_again();
         assert!(checked(node).contains("2 damaged segments"));
         for topic in &topics {
-            assert_eq!(on(node, &format!("consume {topic} --read-uncommitted")).len(), 3);
+            assert_eq!(Connection::open(node).fetch(topic, 0, 3, 1 << 20).error, "CorruptMessage");
+            assert_eq!(Connection::open(node).fetch(topic, 0, 6, 1 << 20).error, "None");
             let response =
                 Connection::open(node).call(FETCH, &fetch_request(topic, 0, 2, 1 << 20).with_isolation_level(1));
             assert_eq!(response.responses[0].partitions[0].error_code, ErrorCode::CORRUPT_MESSAGE.0);
@@ -117,7 +118,6 @@ fn a_new_replica_copies_a_gap_only_with_the_markers_of_its_repair() {
     nodes.add(Broker::own(&[&options(&SCRUBBING)[..], &["--join", &nodes.addresses()]].concat()));
     on(nodes.node(1), &format!("topic replicas 2 {topic} --no-wait"));
     until("the follower stops", || has_logged(nodes.node(2), &[&topic, "CORRUPT_MESSAGE"]));
-    assert_eq!(on(nodes.node(1), &format!("consume {topic} --read-uncommitted")).len(), 3);
     salvage(nodes.node(1), &format!("{topic} --abort {}", undecided_producer(nodes.node(1), &topic)));
     nodes.until_in_sync(&topic);
     nodes.assert_equal_logs(&topic);
@@ -154,7 +154,7 @@ fn a_read_reports_a_shortened_segment_although_another_one_is_damaged() {
 }
 
 #[test]
-fn a_read_reports_a_shortened_segment_that_it_reaches_through_a_gap() {
+fn a_read_reports_a_shortened_segment_behind_a_removed_one() {
     let mut node = Broker::own(&options(&["ottla.scrub.interval.ms=600000"]));
     on(&node, "topic create short -c segment.bytes=1048576");
     (0..4).for_each(|_| write(&node, "short", &"x".repeat(600_000)));
@@ -165,7 +165,7 @@ fn a_read_reports_a_shortened_segment_that_it_reaches_through_a_gap() {
     let segment = node.partition_dir("short", 0).join(format!("{:020}.log", 2));
     fs::File::options().write(true).open(segment).unwrap().set_len(300_000).unwrap();
     until("the damage is found", || {
-        let response = Connection::open(&node).call(FETCH, &fetch_request("short", 0, 1, 1 << 20));
+        let response = Connection::open(&node).call(FETCH, &fetch_request("short", 0, 2, 1 << 20));
         assert_ne!(response.responses[0].partitions[0].error_code, 0);
         checked(&node).contains("2 damaged segments")
     });

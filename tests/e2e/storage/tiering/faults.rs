@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use super::*;
+use crate::storage::scrubber::removed_files::clean_up;
 
 /// Flips a bit in the middle of a file.
 fn damage(path: &Path) {
@@ -206,6 +207,23 @@ fn a_copy_of_the_cluster_changes_no_object_of_the_original() {
     move_to_store(&original, "t");
     assert_reads(&original, "t", 0..6);
     await_report(&original, 0, "");
+}
+
+#[test]
+fn an_only_replica_gets_its_removed_oldest_files_back_from_the_store() {
+    let (_store, mut broker) = in_both_tiers();
+    succeed(&broker, "topic alter t --set segment.ms=1");
+    write(&broker, "t", 9..10);
+    await_status(&broker, "t", "uploaded_end", 9);
+    broker.kill();
+    let segment = broker.partition_dir("t", 0).join(format!("{:020}.log", 6));
+    let batches = fs::read(&segment).unwrap();
+    clean_up(&broker.partition_dir("t", 0), 9);
+
+    broker.start_again();
+    assert_reads(&broker, "t", 0..10);
+    await_report(&broker, 0, "");
+    assert_eq!(crate::replication::log_bytes(&broker.partition_dir("t", 0))[..batches.len()], batches);
 }
 
 #[test(long)]

@@ -80,8 +80,8 @@ pub(crate) struct LogFiles {
     /// `true` once files of segments have left the log since it was opened. The next start must then look for them in
     /// the log's directory.
     has_retired: AtomicBool,
-    /// `true` if readers must not pass batches that a segment lacks.
-    stops_at_missing_batches: AtomicBool,
+    /// `true` if the partition has another replica that may have the records of this log.
+    is_replicated: AtomicBool,
     /// `true` if the log is a mirror or tiered. Its source or its store is like another replica.
     has_outside_copy: AtomicBool,
     misses: PageCacheMissCounter,
@@ -263,14 +263,14 @@ impl LogFiles {
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
         let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
-        let (has_retired, stops_at_missing_batches, has_outside_copy) = Default::default();
+        let (has_retired, is_replicated, has_outside_copy) = Default::default();
         Arc::new(LogFiles {
             open_files,
             dir,
             is_deleted,
             moved,
             has_retired,
-            stops_at_missing_batches,
+            is_replicated,
             has_outside_copy,
             misses,
             scrubber: OnceLock::new(),
@@ -291,8 +291,9 @@ impl LogFiles {
         self.dir.file_name().and_then(OsStr::to_str).expect("the last part of the path is the name, which is UTF-8")
     }
 
-    pub(crate) fn stops_at_missing_batches(&self) -> bool {
-        self.stops_at_missing_batches.load(Ordering::Relaxed) || self.has_outside_copy.load(Ordering::Relaxed)
+    /// Returns whether another replica, the source of a mirror or tiered storage may have the records of this log.
+    pub(crate) fn has_other_copy(&self) -> bool {
+        self.is_replicated.load(Ordering::Relaxed) || self.has_outside_copy.load(Ordering::Relaxed)
     }
 
     /// Notes those settings of the log that its readers need.
@@ -300,8 +301,8 @@ impl LogFiles {
         self.has_outside_copy.store(config.is_mirror || config.is_tiered, Ordering::Relaxed);
     }
 
-    pub(crate) fn stop_at_missing_batches(&self, stops: bool) {
-        self.stops_at_missing_batches.store(stops, Ordering::Relaxed);
+    pub(crate) fn set_replicated(&self, is_replicated: bool) {
+        self.is_replicated.store(is_replicated, Ordering::Relaxed);
     }
 
     pub(crate) fn is_deleted(&self) -> bool {

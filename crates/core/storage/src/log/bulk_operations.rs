@@ -132,9 +132,12 @@ impl LogDir {
             }
             // Only after the sync, because a recovery point promises that everything below it is on disk.
             self.checkpoints().note_recovery_point(name, recovered.recovery_point())?;
+            self.checkpoints().note_first_segment(name, recovered.segments[0].base_offset)?;
             Ok(Log::new(self, Arc::clone(config), recovered))
         };
-        opened.into_iter().zip(wanted).map(finish).collect()
+        let logs = opened.into_iter().zip(wanted).map(finish).collect();
+        self.checkpoints().store_late_starts();
+        logs
     }
 
     /// Returns whether `wanted` has all logs of the log directory.
@@ -157,7 +160,7 @@ impl LogDir {
             return side_by_side(wanted, threads, |new| Log::create(self, &new.name, new.topic_id, new.config));
         }
         // First, so that no crash leaves a new log with the offsets of an earlier one of its name.
-        if let Err(error) = self.checkpoints().forget(wanted.iter().map(|new| new.name.as_str())) {
+        if let Err(error) = self.checkpoints().forget_before_creation(wanted.iter().map(|new| new.name.as_str())) {
             return wanted.iter().map(|_| Err(OpenError::Io(same(&error)))).collect();
         }
         let created = side_by_side(wanted.iter().collect(), threads, |new| self.create_files(new));

@@ -90,6 +90,7 @@ impl Log {
     /// Notes that all of the closed log is durable: stores the log end offset as the log's recovery point, at which
     /// recovery begins. The caller stores the high watermark, which other replicas may hold back.
     pub(crate) fn note_closed(&self) -> io::Result<()> {
+        self.dir.checkpoints().note_removed_start(&self.reader())?;
         self.dir.checkpoints().note_recovery_point(self.name(), self.next_offset)
     }
 

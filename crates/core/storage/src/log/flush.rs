@@ -90,7 +90,14 @@ impl Log {
         let (durable, end) = (self.shared.durable_end.load(), self.active.end(self.next_offset));
         let list = self.shared.segments.load();
         let segments = if durable.offset < end.offset { list.from(durable.offset) } else { &[] };
-        let mut files: Vec<_> = segments.iter().map(|segment| segment.log()).collect::<io::Result<_>>()?;
+        let mut files = Vec::with_capacity(segments.len());
+        for segment in segments {
+            match segment.log() {
+                // Somebody has removed the file. Its repair waits for this flush.
+                Err(error) if error.kind() == io::ErrorKind::NotFound && !segment.is_given_up() => segment.suspect(),
+                file => files.push(file?),
+            }
+        }
         // The entry of an aborted transaction must be as durable as its marker.
         for segment in segments {
             // The last process may have written the entry, or another flush may still be syncing it.

@@ -21,7 +21,7 @@ impl Log {
     ) -> Result<Log, OpenError> {
         dir.check()?;
         // First, so that no crash leaves the new log with the offsets of an earlier one of its name.
-        dir.checkpoints().forget([name])?;
+        dir.checkpoints().forget_before_creation([name])?;
         dir.watch(dir.disk().create_dir_all(&dir.path().join(name)))?;
         dir.watch(dir.write_topic_id(name, topic_id))?;
         // The name of the log's directory is durable only after a sync of its parent.
@@ -42,6 +42,8 @@ impl Log {
         dir.check()?;
         let config = config.into();
         let recovered = recovery::open(dir, name, &config, stop, RecoverySyncMode::PerFile)?;
+        dir.checkpoints().note_first_segment(name, recovered.segments[0].base_offset)?;
+        dir.checkpoints().store_late_starts();
         dir.checkpoints().store_high_watermarks();
         Ok(Log::new(dir, config, recovered))
     }

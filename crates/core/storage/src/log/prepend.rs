@@ -2,6 +2,8 @@
 //!
 //! The files are written with `.cleaned` in their names, which a start removes. After their renaming they lie below the
 //! start in the checkpoint, and would expire. So only the last step, the lower start, makes them a part of the log.
+//!
+//! A repair of the oldest segments puts only their leader epochs in front.
 
 use std::io;
 use std::ops::Range;
@@ -17,6 +19,7 @@ use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::replay::ProducerReplay;
 use crate::producers::snapshot;
+use crate::repair::FirstEpochs;
 use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::{SegmentList, SharedLog};
 use crate::transactions::AbortedTransaction;
@@ -72,6 +75,29 @@ impl Drop for EarlierSegment {
 }
 
 impl Log {
+    /// Puts the leader epochs of repaired batches in front of those that the log knows, durably. Does nothing if the
+    /// log was truncated since they were read.
+    pub fn restore_first_epochs(&mut self, first: FirstEpochs) -> io::Result<()> {
+        if !self.shared.sealed().may_finish(self.files(), first.truncations) {
+            return Ok(());
+        }
+
+        let mut epochs = first.epochs;
+        for start in self.epochs.starts() {
+            epochs.assign(start.epoch, start.start_offset);
+        }
+        epochs.truncate_below(self.shared.log_start_offset());
+        // No checksum covers the epoch of a batch.
+        if self.epochs.starts().iter().any(|start| epochs.at(start.start_offset) != start.epoch) {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "a repaired batch has a later leader epoch"));
+        }
+
+        self.dir.watch(epochs.store(self.dir.disk(), &self.path(), Durable::Yes))?;
+        self.epochs = epochs;
+        self.epoch_reader.publish(&self.epochs);
+        Ok(())
+    }
+
     /// Begins a segment for `offsets`, which end where the log's first segment begins.
     pub fn earlier_segment(&self, offsets: Range<Offset>) -> EarlierSegment {
         let sizes = ClosedSegmentSizes::unindexed(offsets.start, 0);

@@ -32,8 +32,14 @@ impl Log {
 
 impl LogDeletion<'_> {
     /// Raises the log start offset to `to`, but never beyond the log end offset. The new offset becomes durable with
-    /// the next [`crate::LogDir::write_checkpoints`]. At most `segments_max` segments leave the log; if files are
-    /// returned, more may be waiting.
+    /// the next [`crate::Checkpoints::write_checkpoints`]. No segment leaves the log.
+    pub fn raise_start(self, to: Offset) -> Result<(), AppendError> {
+        self.run(|log| log.raise_start(to))
+    }
+
+    /// Raises the log start offset as [`LogDeletion::raise_start`] does, and has at most `segments_max` segments leave
+    /// the log; if files are returned, more may be waiting. Writes the checkpoint of all log start offsets first if it
+    /// is outdated, so a caller with many logs raises all starts before.
     pub fn expire_some(self, to: Offset, segments_max: usize) -> Result<Vec<PathBuf>, AppendError> {
         self.run(|log| log.expire_some(to, segments_max))
     }

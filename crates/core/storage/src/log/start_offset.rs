@@ -75,8 +75,7 @@ impl Log {
     }
 
     /// Raises the log start offset to `to` like [`Log::advance_start`], but not durably. The new offset becomes durable
-    /// with the next [`crate::LogDir::write_checkpoints`]. It already is if [`crate::LogDir::raise_log_start_offset`]
-    /// noted it before the last such call.
+    /// before a segment leaves, or with the next [`crate::Checkpoints::write_checkpoints`]. A full disk is no error.
     pub(crate) fn expire_to(&mut self, to: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.expire_some(to, usize::MAX)
     }
@@ -85,6 +84,13 @@ impl Log {
     /// are returned, more segments may be waiting. Renaming takes time, and appends wait for the lock on the log
     /// meanwhile.
     pub(crate) fn expire_some(&mut self, to: Offset, segments_max: usize) -> Result<Vec<PathBuf>, AppendError> {
+        self.raise_start(to)?;
+        let retired = self.retire_below_start(segments_max);
+        self.refusable(retired)
+    }
+
+    /// Raises the log start offset like [`Log::expire_to`], but all segments stay in the log.
+    pub(crate) fn raise_start(&mut self, to: Offset) -> Result<(), AppendError> {
         self.dir.check()?;
         let to = to.min(self.next_offset);
         if to > self.shared.log_start_offset() {
@@ -95,9 +101,8 @@ impl Log {
             // DeleteRecords may have noted a higher offset and be about to raise the start.
             self.dir.watch(self.dir.checkpoints().raise_log_start_offset(self.name(), to))?;
         }
-        let retired = self.retire_below_start(segments_max);
         invariant!(self.shared.log_start_offset() >= to, "{} has no records below {to} any more", self.name());
-        self.refusable(retired)
+        Ok(())
     }
 
     fn retire_below_start(&mut self, segments_max: usize) -> io::Result<Vec<PathBuf>> {
@@ -113,6 +118,8 @@ impl Log {
         if self.shared.segments.load().count_below(start) == 0 && !self.is_retiring {
             return Ok(Vec::new());
         }
+        // Otherwise a start after a crash would take the segments for lost.
+        self.dir.checkpoints().store_before_segments_leave()?;
         let shared = Arc::clone(&self.shared);
         // A compaction must not replace or rename these segments meanwhile.
         let mut sealed = shared.sealed();
@@ -124,7 +131,7 @@ impl Log {
         let is_unlisted = sealed.unlisted.start == Offset(0) && first <= sealed.unlisted.end;
         // All expired segments leave the inventory at once, because each write of it costs as much as the log is long.
         let leaving = Offset(0)..list.from(start)[0].base_offset;
-        let must_unlist = self.files().stops_at_missing_batches() && !is_unlisted;
+        let must_unlist = self.files().has_other_copy() && !is_unlisted;
         if must_unlist {
             shared.store_inventory_without(&mut sealed, leaving.clone())?;
             self.unflushed.names = true;

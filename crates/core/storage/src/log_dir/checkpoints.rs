@@ -1,5 +1,7 @@
 //! Reads and notes the offsets that a log directory keeps for each of its logs.
 
+mod expected_starts;
+
 use super::offset_checkpoints::OffsetCheckpointFile;
 use crate::files::io_errors::is_storage_full;
 use crate::log_dir::Checkpoints;
@@ -13,6 +15,8 @@ impl Checkpoints<'_> {
     /// # Errors
     /// On a full disk the old checkpoints stay. That doesn't fail the directory.
     pub fn write_checkpoints(self) -> io::Result<()> {
+        // A clean-up of old files takes the log start offsets too, if none has changed for long.
+        self.0.log_start_offsets.look_for_appendix(&self.0.disk, &self.0.path);
         let files = [&self.0.log_start_offsets, &self.0.recovery_points, &self.0.high_watermarks, &self.0.compacted];
         self.0.losses().replacing_new_logs(|| files.into_iter().try_for_each(|file| self.store(file)))
     }
@@ -45,9 +49,12 @@ impl Checkpoints<'_> {
         self.0.log_start_offsets.raise(&self.0.disk, &self.0.path, name, offset)
     }
 
-    /// Notes the log start offset of the log `name` for the next [`Checkpoints::write_checkpoints`].
+    /// Notes the log start offset of the log `name` for the next [`Checkpoints::write_checkpoints`]. The log's
+    /// first segment must not begin above `offset`.
     pub fn note_log_start_offset(self, name: &str, offset: Offset) -> io::Result<()> {
-        self.0.log_start_offsets.note(&self.0.disk, &self.0.path, name, offset)
+        self.0.log_start_offsets.note(&self.0.disk, &self.0.path, name, offset)?;
+        self.0.log_start_offsets.set_in_appendix(name, None);
+        Ok(())
     }
 
     /// Returns the last noted high watermark of the log `name`; `None` if no process has noted any.
@@ -92,8 +99,29 @@ impl Checkpoints<'_> {
     /// Removes the logs `names` from all checkpoints, in memory and on disk, and releases them from the flush journal.
     /// Must precede the creation or deletion of a log, because a later log of the same name has other records.
     pub(crate) fn forget<'a>(self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
+        self.forget_all_but_starts(names.clone())?;
+        self.0.watch(self.0.log_start_offsets.forget(&self.0.disk, &self.0.path, names))
+    }
+
+    /// Removes the logs `names` from the checkpoints before their creation, as [`Checkpoints::forget`] does. A log that
+    /// has segments keeps its start: it has only lost the files with its topic id, perhaps with its oldest segments.
+    pub(crate) fn forget_before_creation<'a>(self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
+        let mut without_segments = Vec::new();
+        for name in names.clone() {
+            let is_known = self.0.log_start_offsets.find(&self.0.disk, &self.0.path, name)?.is_some()
+                || self.0.log_start_offsets.find_in_appendix(name).is_some();
+            if !is_known || !self.0.losses().has_segment(name)? {
+                without_segments.push(name);
+            }
+        }
+
+        self.forget_all_but_starts(names)?;
+        self.0.watch(self.0.log_start_offsets.forget(&self.0.disk, &self.0.path, without_segments))
+    }
+
+    fn forget_all_but_starts<'a>(self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
         self.0.flush_journal().release(names.clone())?;
-        for file in [&self.0.recovery_points, &self.0.log_start_offsets, &self.0.high_watermarks, &self.0.compacted] {
+        for file in [&self.0.recovery_points, &self.0.high_watermarks, &self.0.compacted] {
             self.0.watch(file.forget(&self.0.disk, &self.0.path, names.clone()))?;
         }
         names.into_iter().try_for_each(|name| self.0.losses().withdraw_lost_end(name))

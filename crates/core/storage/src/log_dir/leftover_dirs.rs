@@ -209,6 +209,11 @@ impl Listing<'_> {
     /// last process knew.
     pub fn restore(self, leftover: &LeftoverPartitionDir, name: &str) -> io::Result<()> {
         self.0.check().map_err(io::Error::other)?;
+        // Before the rename, so that no start judges the log by the offsets of another one of its name.
+        self.0.checkpoints().forget([name])?;
+        self.0.checkpoints().note_unknown_start(name)?;
+        self.0.checkpoints().store(&self.0.log_start_offsets)?;
+
         let log = self.0.path.join(name);
         self.0.watch(self.0.disk.rename(&self.0.path.join(&leftover.name), &log))?;
         for file in [files::PARTITION_METADATA, files::PARTITION_METADATA_COPY] {

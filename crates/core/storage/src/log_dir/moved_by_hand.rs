@@ -71,6 +71,7 @@ impl Arrivals<'_> {
     /// that all of the log is verified: the copy may be incomplete, or not on disk yet.
     fn note_offsets_of(self, old: &LogDir, name: &str) -> io::Result<()> {
         self.0.checkpoints().raise_log_start_offset(name, old.checkpoints().log_start_offset(name)?)?;
+        self.0.checkpoints().note_unknown_start(name)?;
         old.checkpoints()
             .high_watermark(name)?
             .map_or(Ok(()), |offset| self.0.checkpoints().note_high_watermark(name, offset))?;

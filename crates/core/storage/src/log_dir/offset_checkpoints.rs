@@ -6,6 +6,9 @@
 //! orders 0 1500      topic, partition, offset
 //! orders 1 7
 //! ```
+//!
+//! The copy of a checkpoint has a checksum, the same text, and perhaps an *appendix*: an empty line, and a second table
+//! in the same format. 0.41.0 takes a copy with an appendix for damaged, reads Kafka's file, and writes both anew.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -26,6 +29,9 @@ pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 pub(super) const COMPACTED: &str = "cleaner-offset-checkpoint";
 pub(super) const COMPACTED_COPY: &str = ".ottla-cleaner-offsets";
 
+/// Offsets by the names of their logs.
+type OffsetTable = BTreeMap<String, Offset>;
+
 /// A checkpoint file with an offset for each log, and its copy in memory, which is read on first use.
 #[derive(Debug)]
 pub(super) struct OffsetCheckpointFile {
@@ -42,7 +48,9 @@ pub(super) struct OffsetCheckpointFile {
 #[derive(Debug, Default)]
 struct CachedCheckpointOffsets {
     /// The offsets in the checkpoint, by the names of the logs; `None` until the file was read.
-    offsets: Option<BTreeMap<String, Offset>>,
+    offsets: Option<OffsetTable>,
+    /// The second table, which only the copy stores.
+    appendix: Option<OffsetTable>,
     unwritten: Unwritten,
     /// `true` if there was a valid checkpoint file when this process read it first.
     was_found: bool,
@@ -54,6 +62,7 @@ enum Unwritten {
     #[default]
     Nothing,
     Offsets,
+    Appendix,
     /// The file may still have a log that was removed in memory.
     Removals,
 }
@@ -73,7 +82,7 @@ impl OffsetCheckpointFile {
         OffsetCheckpointFile { copy_name: Some(copy_name), ..self }
     }
 
-    /// Removes the second checkpoint file, if there is one, before anybody reads it.
+    /// Removes the second checkpoint file, if there is one.
     pub(super) fn remove_copy(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
         let Some(copy) = self.copy_name else { return Ok(()) };
         delete_file(disk, DirKind::Data, &dir.join(copy), &Reason::Outdated)
@@ -127,6 +136,55 @@ impl OffsetCheckpointFile {
         Ok(true)
     }
 
+    /// Makes the result of `initial` the appendix in memory, unless the checkpoint has one.
+    pub(super) fn ensure_appendix(
+        &self,
+        disk: &Disk,
+        dir: &Path,
+        initial: impl FnOnce() -> io::Result<OffsetTable>,
+    ) -> io::Result<()> {
+        assert!(self.copy_name.is_some(), "only a copy stores an appendix");
+        let mut state = self.offsets.lock();
+        self.loaded(disk, dir, &mut state)?;
+        if state.appendix.is_none() {
+            state.appendix = Some(initial()?);
+            state.unwritten.add(Unwritten::Appendix);
+        }
+        Ok(())
+    }
+
+    /// Returns the offset of the log `log` in the appendix. The checkpoint must have been read.
+    pub(super) fn find_in_appendix(&self, log: &str) -> Option<Offset> {
+        self.offsets.lock().appendix.as_ref()?.get(log).copied()
+    }
+
+    /// Sets or removes the offset of the log `log` in the appendix, if there is one. The checkpoint must have been
+    /// read.
+    pub(super) fn set_in_appendix(&self, log: &str, offset: Option<Offset>) {
+        let mut state = self.offsets.lock();
+        let Some(appendix) = &mut state.appendix else { return };
+        let before = match offset {
+            Some(offset) => appendix.insert(log.to_owned(), offset),
+            None => appendix.remove(log),
+        };
+        if before != offset {
+            state.unwritten.add(Unwritten::Appendix);
+        }
+    }
+
+    pub(super) fn has_unwritten_appendix(&self) -> bool {
+        self.offsets.lock().unwritten >= Unwritten::Appendix
+    }
+
+    /// Has the next [`OffsetCheckpointFile::store`] write the appendix again if its file has been removed.
+    pub(super) fn look_for_appendix(&self, disk: &Disk, dir: &Path) {
+        let Some(copy) = self.copy_name else { return };
+        let has_appendix = self.offsets.lock().appendix.is_some();
+        if has_appendix && disk.exists(&dir.join(copy)).is_ok_and(|exists| !exists) {
+            self.offsets.lock().unwritten.add(Unwritten::Appendix);
+        }
+    }
+
     /// Removes the offsets of `logs` from memory and from the checkpoint file. Other changes alone cause no write,
     /// because the file grows with the number of logs.
     pub(super) fn forget<'a>(
@@ -136,13 +194,14 @@ impl OffsetCheckpointFile {
         logs: impl IntoIterator<Item = &'a str>,
     ) -> io::Result<()> {
         let mut state = self.offsets.lock();
-        let offsets = self.loaded(disk, dir, &mut state)?;
-        let before = offsets.len();
+        self.loaded(disk, dir, &mut state)?;
+        let CachedCheckpointOffsets { offsets, appendix, unwritten, .. } = &mut *state;
         for log in logs {
-            offsets.remove(log);
-        }
-        if offsets.len() < before {
-            state.unwritten.add(Unwritten::Removals);
+            for table in offsets.iter_mut().chain(appendix.iter_mut()) {
+                if table.remove(log).is_some() {
+                    unwritten.add(Unwritten::Removals);
+                }
+            }
         }
         // An earlier call may have removed logs and found no room to write the file.
         if state.unwritten != Unwritten::Removals {
@@ -161,11 +220,13 @@ impl OffsetCheckpointFile {
             return Ok(());
         };
         let text = encode(offsets);
+        let appendix = state.appendix.as_ref().map(encode);
         // Cleared before the write, so that a change during the write sets it again.
         let unwritten = std::mem::take(&mut state.unwritten);
         // Other threads note offsets under this lock, and must not wait for the syncs.
         drop(state);
-        self.replace(disk, dir, &text).inspect_err(|_| self.offsets.lock().unwritten.add(unwritten))
+        self.replace(disk, dir, &text, appendix.as_deref())
+            .inspect_err(|_| self.offsets.lock().unwritten.add(unwritten))
     }
 
     /// Replaces the checkpoint file if the offsets have changed, or if there was no valid file.
@@ -179,12 +240,14 @@ impl OffsetCheckpointFile {
         self.store(disk, dir)
     }
 
-    fn replace(&self, disk: &Disk, dir: &Path, text: &[u8]) -> io::Result<()> {
+    fn replace(&self, disk: &Disk, dir: &Path, text: &[u8], appendix: Option<&[u8]>) -> io::Result<()> {
         disk.write_atomic(&dir.join(self.name), text)?;
-        match self.copy_name {
-            Some(copy) => disk.write_atomic(&dir.join(copy), &with_checksum(text)),
-            None => Ok(()),
-        }
+        let Some(copy) = self.copy_name else { return Ok(()) };
+        let copied = match appendix {
+            Some(appendix) => with_checksum(&[text, b"\n", appendix].concat()),
+            None => with_checksum(text),
+        };
+        disk.write_atomic(&dir.join(copy), &copied)
     }
 
     fn loaded<'a>(
@@ -192,18 +255,20 @@ impl OffsetCheckpointFile {
         disk: &Disk,
         dir: &Path,
         state: &'a mut CachedCheckpointOffsets,
-    ) -> io::Result<&'a mut BTreeMap<String, Offset>> {
+    ) -> io::Result<&'a mut OffsetTable> {
         if state.offsets.is_none() {
             let copy = match self.copy_name {
                 Some(copy) => files::read_if_there(disk, &dir.join(copy))?,
                 None => None,
             };
             // The copy wins, because only it has a checksum.
-            let copied = copy.as_deref().and_then(without_checksum).and_then(decode);
-            let file = || files::read_if_there(disk, &dir.join(self.name));
+            let copied = copy.as_deref().and_then(without_checksum).and_then(decode_copy);
             let offsets = match copied {
-                Some(offsets) => Some(offsets),
-                None => file()?.and_then(|bytes| decode(&bytes)),
+                Some((offsets, appendix)) => {
+                    state.appendix = appendix;
+                    Some(offsets)
+                }
+                None => files::read_if_there(disk, &dir.join(self.name))?.and_then(|bytes| decode(&bytes)),
             };
             state.was_found = offsets.is_some();
             state.offsets = Some(offsets.unwrap_or_default());
@@ -212,7 +277,7 @@ impl OffsetCheckpointFile {
     }
 }
 
-fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {
+fn encode(offsets: &OffsetTable) -> Vec<u8> {
     let lines = offsets.iter().filter_map(|(name, offset)| {
         let (topic, partition) = name.rsplit_once('-')?;
         Some(format!("{topic} {partition} {offset}"))
@@ -221,7 +286,15 @@ fn encode(offsets: &BTreeMap<String, Offset>) -> Vec<u8> {
     checkpoint::encode(lines.iter())
 }
 
-fn decode(bytes: &[u8]) -> Option<BTreeMap<String, Offset>> {
+/// Returns the offsets and the appendix in the text of a copy.
+fn decode_copy(bytes: &[u8]) -> Option<(OffsetTable, Option<OffsetTable>)> {
+    match std::str::from_utf8(bytes).ok()?.split_once("\n\n") {
+        Some((offsets, appendix)) => Some((decode(offsets.as_bytes())?, Some(decode(appendix.as_bytes())?))),
+        None => Some((decode(bytes)?, None)),
+    }
+}
+
+fn decode(bytes: &[u8]) -> Option<OffsetTable> {
     checkpoint::decode(bytes, parse).map(|offsets| offsets.into_iter().collect())
 }
 

@@ -34,8 +34,7 @@ impl DeletedTopics<'_> {
         self.0.watch(self.0.disk.write_atomic(&self.0.path.join(name).join(STRAY_START), &text))
     }
 
-    /// Moves the log start offset of a former stray back to the checkpoints. The log `name` must have its topic id
-    /// again: a start forgets the checkpoints of a log without one.
+    /// Moves the log start offset of a former stray back to the checkpoints.
     pub(crate) fn resume_stray_start(self, name: &str) -> io::Result<()> {
         let path = self.0.path.join(name).join(STRAY_START);
         if !self.0.disk.exists(&path)? {

@@ -80,6 +80,8 @@ pub(super) fn search<'s>(
             }
             Ok((None, _)) => {}
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => segment.look_for_file(),
+            // The scrubber seals an active segment whose file is gone, and then repairs it.
+            Err(error) if error.is_missing_file() => return Err(segment.corrupt(0)),
             Err(error) => return Err(error),
         }
         segment.check_passable(options.purpose)?;

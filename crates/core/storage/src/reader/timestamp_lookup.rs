@@ -24,28 +24,65 @@ use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::RetentionCutoff;
 use crate::segment::header_scan::LocatedBatch;
 use crate::segment::index::TimeIndexEntry;
+use crate::segment::missing_batches::ReadPurpose;
 use crate::segment::{LargestTimestamp, Segment};
 
 type OffsetAndTimestamp = Option<(Offset, Timestamp)>;
 
 /// Returns the first record with an offset in `range` whose timestamp is at least `timestamp`.
+///
+/// # Errors
+/// [`ReadError::Corrupt`] if missing batches lie directly before the result, because they may have had the record.
 pub(crate) fn earliest_at_or_after(
     segments: &[Arc<Segment>],
     timestamp: Timestamp,
     range: &Range<Offset>,
     end: LogPosition,
 ) -> Result<OffsetAndTimestamp, ReadError> {
+    // The segment that lacks batches, as long as no older record has followed them.
+    let mut hole: Option<&Segment> = None;
     for segment in overlapping(segments, range) {
         let end = segment.bytes_before(end);
-        let found = may_have(segment, timestamp, end).and_then(|may_have| match may_have {
-            true => earliest_in(segment, timestamp, range, end).map_err(in_segment(segment)),
-            false => Ok(None),
-        });
-        if let Some(found) = unless_missing(found)? {
-            return Ok(Some(found));
+        let found = match earliest_in_segment(segment, timestamp, range, end) {
+            Err(error) if error.is_missing_file() => {
+                segment.look_for_file();
+                None
+            }
+            found => found?,
+        };
+
+        if let Some((offset, _)) = found {
+            if let Some(hole) = hole
+                && earliest_in_segment(segment, Timestamp(i64::MIN), range, end)?.is_some_and(|first| first.0 == offset)
+            {
+                hole.check_passable(ReadPurpose::Consume)?;
+            }
+            return Ok(found);
+        }
+
+        if segment.lacks_batches() {
+            hole = Some(segment);
+        } else if end > 0 {
+            hole = None;
         }
     }
+
+    if let Some(hole) = hole {
+        hole.check_passable(ReadPurpose::Consume)?;
+    }
     Ok(None)
+}
+
+fn earliest_in_segment(
+    segment: &Segment,
+    timestamp: Timestamp,
+    range: &Range<Offset>,
+    end: u32,
+) -> Result<OffsetAndTimestamp, ReadError> {
+    if !may_have(segment, timestamp, end)? {
+        return Ok(None);
+    }
+    earliest_in(segment, timestamp, range, end).map_err(in_segment(segment))
 }
 
 /// Returns the record with an offset in `range` that has the largest timestamp, the first one if there are several
@@ -106,7 +143,7 @@ pub(crate) fn first_unexpired(
 /// another timestamp instead if that is not older than `cutoff`. A sealed segment without records is older than any
 /// other, and one with known damage is not older than its file.
 pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Option<Timestamp>, ReadError> {
-    if segment.is_removed() && segment.awaits_replica() {
+    if segment.is_removed() && segment.lacks_batches() {
         return Ok(Some(Timestamp::NONE));
     }
     let largest = match largest_or_young(segment, cutoff, end) {

@@ -36,6 +36,8 @@ pub(super) struct RecoveryContext<'a> {
     pub(super) syncs: RecoverySyncMode,
     /// The log start offset in the checkpoint of the log directory.
     pub(super) start: Offset,
+    /// The offset from which on the log must have segments; `None` if the log directory doesn't know it.
+    pub(super) expected_start: Option<Offset>,
     /// `true` if the log directory has a checkpoint of recovery points. A log without a line in it was synced up to
     /// offset 0.
     pub(super) has_recovery_point: bool,
@@ -58,6 +60,7 @@ impl<'a> RecoveryContext<'a> {
             config,
             syncs: RecoverySyncMode::PerFile,
             start: Offset(0),
+            expected_start: None,
             has_recovery_point: true,
             durable_below: Offset(i64::MAX),
             written_below: Offset(0),

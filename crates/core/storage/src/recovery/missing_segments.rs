@@ -17,30 +17,68 @@ use crate::segment::Segment;
 /// a gap of its leader only if that has about 2^31 offsets.
 const MISSING_OFFSETS_MAX: i64 = 1 << 30;
 
-/// Puts empty segments in the place of lost oldest ones, for a repair to fill. Otherwise the log would begin behind
-/// them, and its followers would delete their copies.
+/// The number of offsets by which a placeholder begins below the log start offset. Records can be deleted up to the
+/// middle of a batch, and the repair must be able to store that batch. With a larger one the log is copied instead.
+const BATCH_OFFSETS_MAX: i64 = 1 << 20;
+
+/// Puts empty segments, the *placeholders*, in the place of lost oldest ones, for a repair to fill. Otherwise the log
+/// would begin behind them, and its followers would delete their records.
 pub(super) fn restore_start(opening: RecoveryContext<'_>, listing: &mut LogFileListing) -> io::Result<()> {
-    let (disk, first) = (opening.disk(), listing.logs.first().copied().unwrap_or_default());
-    let is_lost = |entry: &InventoryEntry| entry.base < first && entry.end.max(entry.base + 1) > opening.start;
-    if opening.is_aside
-        || first <= opening.start
-        || !listing.inventory.is_replicated
-        || !listing.inventory.entries.iter().any(|entry| is_lost(entry) && entry.base < opening.durable_below)
-    {
+    let Some(&first) = listing.logs.first() else { return Ok(()) };
+    let lost = lost_oldest(opening, &listing.inventory, first);
+    if lost.is_empty() {
         return Ok(());
     }
-    let mut bases = Vec::new();
-    for entry in listing.inventory.entries.iter_mut().filter(|entry| is_lost(entry)) {
-        entry.is_lost = true;
-        bases.push(entry.base);
+    assert!(lost.iter().map(|entry| entry.base).chain([first]).is_sorted_by(|a, b| a < b), "placeholders come first");
+
+    let inventory = &mut listing.inventory;
+    if inventory.entries.is_empty() {
+        inventory.compacted_below = listing.compacted_below;
     }
+    inventory.is_replicated = true;
+    let below_first = inventory.entries.partition_point(|entry| entry.base < first);
+    inventory.entries.splice(..below_first, lost.iter().copied());
     // First, so that no start takes the empty files for writes that a power failure has lost.
-    listing.inventory.store(disk, opening.path, Durable::Yes)?;
-    for base in bases.iter().rev() {
-        disk.open(&files::path(opening.path, *base, files::LOG), OpenMode::Create)?;
+    inventory.store(opening.disk(), opening.path, Durable::Yes)?;
+
+    for entry in lost.iter().rev() {
+        opening.disk().open(&files::path(opening.path, entry.base, files::LOG), OpenMode::Create)?;
     }
-    listing.logs.splice(..0, bases);
+    listing.logs.splice(..0, lost.iter().map(|entry| entry.base));
     Ok(())
+}
+
+/// Returns the entries of the lost segments in front of `first`, the oldest one that exists. Either the log directory
+/// or the inventory proves the loss.
+fn lost_oldest(opening: RecoveryContext<'_>, inventory: &Inventory, first: Offset) -> Vec<InventoryEntry> {
+    if opening.is_aside || first <= opening.start {
+        return Vec::new();
+    }
+
+    let listed = listed_at(inventory, opening.start..first);
+    let inventory_proves_loss =
+        inventory.is_replicated && listed.iter().any(|entry| entry.base < opening.durable_below);
+    let Some(expected) = opening.expected_start.filter(|expected| *expected < first) else {
+        return if inventory_proves_loss { listed } else { Vec::new() };
+    };
+
+    // The inventory may be gone, or not have the oldest segments yet.
+    let mut lost = if inventory_proves_loss { listed } else { listed_at(inventory, expected..first) };
+    let listed_from = lost.first().map_or(first, |entry| entry.base);
+    if expected < listed_from {
+        // A late start is the base offset of a segment, and so is the local start of a tiered log as a rule.
+        let is_base = expected > opening.start || opening.config.is_tiered;
+        let base = if is_base { expected } else { Offset((expected.0 - BATCH_OFFSETS_MAX).max(0)) };
+        lost.insert(0, InventoryEntry { base, end: listed_from, size: 0, aborted_bytes: u64::MAX, is_lost: true });
+    }
+    lost
+}
+
+/// Returns the entries of the segments with records at `offsets`, marked as lost.
+fn listed_at(inventory: &Inventory, offsets: Range<Offset>) -> Vec<InventoryEntry> {
+    let below_end = inventory.within(&(Offset(0)..offsets.end)).iter();
+    let overlapping = below_end.filter(|entry| entry.end.max(entry.base + 1) > offsets.start);
+    overlapping.map(|entry| InventoryEntry { is_lost: true, ..*entry }).collect()
 }
 
 /// Returns the end of the last durable segment that is known to be lost. A crash has taken nothing below.

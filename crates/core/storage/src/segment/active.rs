@@ -144,9 +144,15 @@ impl ActiveSegment {
     }
 
     fn file(&self) -> io::Result<Arc<File>> {
-        match &self.held {
-            Some(file) => Ok(Arc::clone(file)),
-            None => self.segment.log(),
+        if let Some(file) = &self.held {
+            return Ok(Arc::clone(file));
+        }
+        match self.segment.log() {
+            // Somebody has removed the file. The disk is not to blame, so the log directory must not fail.
+            Err(error) if error.kind() == io::ErrorKind::NotFound && !self.segment.is_given_up() => {
+                self.segment.replace_removed_file(self.position)
+            }
+            file => file,
         }
     }
 
@@ -219,7 +225,7 @@ impl ActiveSegment {
         self.unwritten.times.extend(self.indexer.time_entry());
         self.write_indexes()?;
         // The length stays the same. Truncating frees the space that is reserved behind it.
-        self.segment.log()?.set_len(u64::from(self.position))?;
+        self.file()?.set_len(u64::from(self.position))?;
         self.reserved = self.position;
         Ok(())
     }

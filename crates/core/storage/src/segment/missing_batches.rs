@@ -1,10 +1,12 @@
 //! Batches that a sealed segment has lost without any damaged bytes.
 //!
-//! Such a segment counts as damaged, and is repaired like one. Consumers stop there only if another replica may have
-//! the records. Otherwise they continue with the next segment, as in Kafka, whose operators remove files.
+//! Such a segment counts as damaged: readers stop there, and it is repaired like one. The exception are the oldest
+//! files of an only replica, which operators remove to free a disk, as in Kafka.
 
 use std::io;
+use std::sync::Arc;
 
+use host::File;
 use record::Offset;
 use record::planted::{self, Bug};
 
@@ -15,14 +17,12 @@ use crate::files::io_errors::is_unreadable;
 use crate::read_error::ReadError;
 use crate::transactions::{TransactionIndex, is_loss};
 
-/// The use of the batches of a read. It decides whether the read passes missing ones in an only replica.
+/// The use of the batches of a read. It decides whether the read passes the removed oldest files of an only replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReadPurpose {
-    /// A consumer continues with the next segment.
+    /// A consumer or a follower continues with the first segment that exists.
     Consume,
-    /// A follower stops at damage, because it would never get the markers of the repair.
-    Replicate,
-    /// A backup, a link or an upload also stops at removed oldest files, because its copy would count as complete.
+    /// A backup, a link or an upload stops, because its copy would count as complete.
     Copy,
 }
 
@@ -35,6 +35,11 @@ impl Segment {
     /// Returns whether the segment's file is known to be gone.
     pub(crate) fn is_removed(&self) -> bool {
         matches!(self.missing.get(), Some(None | Some(MissingBatches::File)))
+    }
+
+    /// Returns whether the segment's file is known to be gone as one of the oldest of an only replica.
+    pub(crate) fn is_removed_by_operator(&self) -> bool {
+        self.missing.get() == Some(&None)
     }
 
     /// Returns whether the segment is known to have damaged bytes, or to lack batches.
@@ -70,16 +75,30 @@ impl Segment {
             && !self.log.is_pinned()
         {
             let has_earlier = present.iter().any(|base| *base < self.base_offset);
-            let is_loss = has_earlier || self.files.stops_at_missing_batches();
+            let is_loss = has_earlier || self.files.has_other_copy();
             self.missing.get_or_init(|| is_loss.then_some(MissingBatches::File));
         }
     }
 
+    /// Gives the active segment a new file with `size` zeros in the place of its removed one, so that appends continue.
+    /// The zeros are damage like any other.
+    pub(super) fn replace_removed_file(&self, size: u32) -> io::Result<Arc<File>> {
+        let file = self.log.create()?;
+        if size > 0 {
+            file.write_all_at(&[0], u64::from(size - 1))?;
+            self.suspect();
+        }
+        Ok(file)
+    }
+
+    /// Returns whether the segment lacks batches that a repair or a salvage has yet to deal with.
+    pub(crate) fn lacks_batches(&self) -> bool {
+        self.missing().is_some() && !planted::is(Bug::ReadersPassMissingBatches)
+    }
+
     /// Returns whether the segment lacks batches that another replica may have.
     pub(crate) fn awaits_replica(&self) -> bool {
-        self.missing().is_some()
-            && self.files.stops_at_missing_batches()
-            && !planted::is(Bug::ReadersPassMissingBatches)
+        self.lacks_batches() && self.files.has_other_copy()
     }
 
     /// Returns whether entries of aborted transactions may be gone with batches of this damaged segment. The next one
@@ -105,16 +124,13 @@ impl Segment {
 
     /// Checks that a reader may continue with the next segment.
     pub(crate) fn check_passable(&self, purpose: ReadPurpose) -> Result<(), ReadError> {
-        let position = match self.missing() {
-            None if purpose == ReadPurpose::Copy && self.is_removed() => 0,
-            None => return Ok(()),
-            Some(MissingBatches::AtEnd) => self.sealed_size().unwrap_or_default(),
-            Some(MissingBatches::File) => 0,
+        let stops = match purpose {
+            ReadPurpose::Consume => self.lacks_batches(),
+            ReadPurpose::Copy => self.missing().is_some() || self.is_removed(),
         };
-        // No operator empties a file to get on.
-        if purpose != ReadPurpose::Consume || self.awaits_replica() || self.sealed_size() == Some(0) {
-            return Err(self.corrupt(position));
+        if !stops {
+            return Ok(());
         }
-        Ok(())
+        Err(self.corrupt(if self.is_removed() { 0 } else { self.sealed_size().unwrap_or_default() }))
     }
 }

@@ -4,6 +4,7 @@
 mod lost_markers;
 mod missing_batches;
 mod rebuilt_indexes;
+mod removed_files;
 mod replicas;
 
 use std::cell::{Cell, RefCell};

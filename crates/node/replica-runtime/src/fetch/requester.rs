@@ -126,9 +126,10 @@ impl FetchRequester {
     /// Returns what the sender does with the records.
     pub fn purpose(&self) -> ReadPurpose {
         match self {
-            FetchRequester::Consumer { is_copy: false, .. } => ReadPurpose::Consume,
             FetchRequester::Consumer { is_copy: true, .. } => ReadPurpose::Copy,
-            FetchRequester::Follower(_) | FetchRequester::UnauthorizedFollower => ReadPurpose::Replicate,
+            FetchRequester::Consumer { is_copy: false, .. }
+            | FetchRequester::Follower(_)
+            | FetchRequester::UnauthorizedFollower => ReadPurpose::Consume,
         }
     }
 

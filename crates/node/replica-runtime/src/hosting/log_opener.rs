@@ -28,6 +28,8 @@ pub struct LogToOpen {
     pub must_exist: bool,
     /// `true` when an adopted stray has the records, and has not got the name of the log yet.
     pub has_stray: bool,
+    /// `true` if another replica may have the records of the log. One that a reassignment is adding doesn't count.
+    pub is_replicated: bool,
     /// The facts of a replica that no other broker has a copy of; `None` for any other replica.
     pub only_replica: Option<OnlyReplica>,
 }
@@ -141,11 +143,18 @@ impl LogOpener {
         let mut work: Vec<LogDirOpenPlan> = log_counts.iter().map(|_| LogDirOpenPlan::default()).collect();
         let (mut not_found, search) = (Vec::new(), MissingLogSearch { dirs: &self.dirs, stops: &self.stops });
         for (index, needed) in needed.into_iter().enumerate() {
-            let LogToOpen { name, topic_id, config, is_new, must_exist, has_stray, only_replica } = needed;
+            let LogToOpen { name, topic_id, config, is_new, must_exist, has_stray, is_replicated, only_replica } =
+                needed;
             let plan = self.dirs.find(&name, topic_id, listed).and_then(|location| match only_replica {
                 Some(replica) if !is_new => search.plan(&name, topic_id, replica, location),
                 _ => Ok(OnlyReplicaPlan::Open(location)),
             });
+            if let Some(dir) = plan.as_ref().ok().and_then(OnlyReplicaPlan::dir)
+                && !(is_replicated || config.is_tiered || config.is_mirror)
+            {
+                // Removing the oldest files of the only copy is a way to free its disk.
+                self.dirs.all()[dir].checkpoints().accept_late_start(&name);
+            }
             let location = match plan {
                 Ok(OnlyReplicaPlan::Open(location)) => Ok(location),
                 Ok(OnlyReplicaPlan::Verify(dir)) => {

@@ -37,6 +37,17 @@ pub enum OnlyReplicaPlan {
     Wait,
 }
 
+impl OnlyReplicaPlan {
+    /// Returns the index of the log directory that has files of the log.
+    pub fn dir(&self) -> Option<usize> {
+        match *self {
+            OnlyReplicaPlan::Open(LogLocation::Found(dir) | LogLocation::FoundWithoutId(dir))
+            | OnlyReplicaPlan::Verify(dir) => Some(dir),
+            OnlyReplicaPlan::Open(LogLocation::NotFound) | OnlyReplicaPlan::Wait => None,
+        }
+    }
+}
+
 /// The search for traces of missing logs in the log directories.
 pub struct MissingLogSearch<'d> {
     /// The log directories of the node.

@@ -147,7 +147,8 @@ impl Following<'_> {
     }
 
     /// Appends `records`, the leader's response to a fetch from `fetched`, byte for byte. Then takes over the leader's
-    /// high watermark and log start offset. Returns the files that have left the log.
+    /// high watermark and log start offset. Returns the files that have left the log. The segments below the start stay
+    /// until [`Partition::retire_deleted_segments`].
     ///
     /// If the leader has compacted records that this follower never saw, the log starts over instead: they may have
     /// been tombstones or markers ([`replica::has_gap`]).
@@ -166,7 +167,7 @@ impl Following<'_> {
     ) -> Result<RemovedSegmentFiles, FollowerAppendError> {
         // Checksums are checked before the lock of the log is taken.
         let batches = checked_batches(fetched, records)?;
-        let mut removed = self.0.change_copy(fetched.epoch, |log, copy| {
+        let removed = self.0.change_copy(fetched.epoch, |log, copy| {
             let end = self.0.reader.end().offset;
             if end != fetched.end {
                 return Err(FollowerAppendError::OtherEnd { fetched: fetched.end, end });
@@ -217,7 +218,7 @@ impl Following<'_> {
                 self.0.flush();
             }
             let leader = self.0.replication.get().map_or(BrokerId::NONE, |of| of.follower_state().leader);
-            removed.files.extend(self.0.advance_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?);
+            self.0.raise_start(start, &Reason::LeaderDeleted(leader)).map_err(unavailable)?;
         }
         Ok(removed)
     }

@@ -246,7 +246,7 @@ impl Partition {
         }
         let is_being_added = assignment.adding_replicas().contains(&this) && !assignment.isr.contains(&this);
         self.is_being_added.store(is_being_added, Ordering::Relaxed);
-        self.reader.stop_at_missing_batches(assignment.replicas.len() > 1 + assignment.adding_replicas().len());
+        self.reader.set_replicated(assignment.replicas.len() > 1 + assignment.adding_replicas().len());
         let apply = |log: Option<&mut Log>| {
             if let Some(log) = log.as_deref().filter(|_| assignment.leader.is_some() && assignment.isr.contains(&this))
                 && let Err(error) = settle_lost_end(log, assignment.leader == Some(this))

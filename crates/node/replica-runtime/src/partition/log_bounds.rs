@@ -90,6 +90,21 @@ impl Partition {
         removed
     }
 
+    /// Raises the log start offset as [`Partition::advance_start`] does, but all segments stay in the log until
+    /// [`Partition::retire_deleted_segments`]. One checkpoint in between serves many partitions.
+    pub(super) fn raise_start(&self, start: Offset, reason: &Reason) -> Result<(), PartitionAppendError> {
+        self.raise_remote_start(start.min(self.reader.end().offset));
+        let raised = self.log.with(|log| log.delete_for(reason).raise_start(start));
+        // A fetch that waits below the new start must fail with OFFSET_OUT_OF_RANGE.
+        self.wake_fetches();
+        Ok(raised??)
+    }
+
+    /// Takes the segments below the log start offset out of the log. Returns their files, which the caller removes.
+    pub(crate) fn retire_deleted_segments(&self, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
+        self.expire_below(Offset(0), reason)
+    }
+
     pub(super) fn expire_below(&self, start: Offset, reason: &Reason) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let mut removed = Vec::new();
         loop {

@@ -22,7 +22,8 @@ pub use salvage_order::{SalvageOrder, SalvageOutcome};
 impl<'a> Upkeep<'a> {
     /// Lists the log's durable segments in a file, so that a start notices their loss.
     pub fn update_inventory(self) {
-        if let Err(error) = self.0.reader.update_inventory() {
+        let noted = self.0.dir.checkpoints().note_removed_start(&self.0.reader);
+        if let Err(error) = noted.and_then(|()| self.0.reader.update_inventory()) {
             tracing::warn!(log = self.0.reader.log_name(), %error,
                 "the list of segments could not be written; the broker tries again");
         }
@@ -112,6 +113,14 @@ impl<'a> Upkeep<'a> {
         // The last stable offset may have risen.
         self.0.wake_fetches();
         Ok(())
+    }
+
+    /// Restores the leader epochs that the log has lost with its oldest segments, once these are repaired. Blocks.
+    pub fn restore_first_epochs(self) -> std::io::Result<()> {
+        let Some(scrub) = self.scrub() else { return Ok(()) };
+        let Some(first) = scrub.read_first_epochs()? else { return Ok(()) };
+        // A log that was taken away needs no epochs.
+        self.0.log.with(|log| log.restore_first_epochs(first)).unwrap_or(Ok(()))
     }
 
     /// Returns the log for checks and repairs of its old segments; `None` if the partition is out of service.

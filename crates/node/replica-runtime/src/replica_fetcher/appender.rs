@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use config::ReplicationConfig;
+use deletion::Reason;
 use host::Clock;
 use metrics::Metrics;
 use metrics::replica_fetchers::ReplicaFetcherCounters;
@@ -97,6 +98,18 @@ impl FollowerAppender {
         applied
             .inspect_err(|error| partition.following().doubt_leader(fetched, error))
             .unwrap_or_else(|error| FetchOutcome::after(&error))
+    }
+
+    /// Removes the segments of `partition` whose records `leader` has deleted.
+    pub fn remove_deleted_segments(&self, partition: &Partition, leader: BrokerId) {
+        // After a panic only this partition is out of service.
+        let retire = AssertUnwindSafe(|| partition.retire_deleted_segments(&Reason::LeaderDeleted(leader)));
+        match catch_unwind(retire) {
+            Ok(Ok(files)) => self.discard(partition, RemovedSegmentFiles { files, ..RemovedSegmentFiles::default() }),
+            Ok(Err(error)) if !partition.is_retired() => tracing::warn!(log = partition.reader().log_name(), %error,
+                "deleted segments could not be removed; the broker tries again at the next retention check"),
+            Ok(Err(_)) | Err(_) => {}
+        }
     }
 
     /// Brings the log of a partition into the range of its leader's log, which begins and ends at these offsets.

@@ -214,7 +214,7 @@ pub fn apply(
                 out_of_range.push(followed.clone());
             }
             if matches!(content, LeaderResponse::Records(_, leader) if leader.log_start > fetched.log_start) {
-                trimmed.extend(followed.partition());
+                trimmed.extend(followed.partition().map(|partition| (partition, followed.leader)));
             }
             states.count_for_pace(&key, content, appender);
             states.note(key, outcome, appender, now);
@@ -222,14 +222,17 @@ pub fn apply(
     }
     // The flushes of the new records need not wait for the checkpoints.
     drop(hold);
-    store_log_starts(&trimmed);
+    store_log_starts(trimmed.iter().map(|(partition, _)| &**partition));
+    for (partition, leader) in &trimmed {
+        appender.remove_deleted_segments(partition, *leader);
+    }
     Ok(out_of_range)
 }
 
 /// Makes the log start offsets of `partitions` durable, with one checkpoint for each log directory. The next fetch
 /// reports them, and the leader then tells its client that the records are deleted for good.
-fn store_log_starts(partitions: &[Arc<Partition>]) {
-    let dirs: BTreeMap<_, _> = partitions.iter().map(|partition| (partition.dir().path(), partition.dir())).collect();
+fn store_log_starts<'p>(partitions: impl Iterator<Item = &'p Partition>) {
+    let dirs: BTreeMap<_, _> = partitions.map(|partition| (partition.dir().path(), partition.dir())).collect();
     for (path, dir) in dirs {
         // The fetches continue, because deletions must work on a full disk. Other errors fail the directory.
         if let Err(error) = dir.checkpoints().write_checkpoints() {

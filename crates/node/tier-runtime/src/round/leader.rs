@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use record::Offset;
+use record::{LeaderEpoch, Offset};
 use storage::{ListedBatch, ReadError, ReadOptions};
 use store::StoreError;
 use tier::{Extent, Manifest, StoredConfig, TierError};
@@ -96,7 +96,9 @@ impl Round<'_> {
             return Ok(true);
         }
         let last = manifest.extents.iter().rfind(|extent| extent.end <= end);
-        let has_same_epoch = self.partition.epoch_at(end + -1) == manifest.epoch_at(end + -1);
+        // A log that has lost its oldest files may not know their epochs until it is repaired from the store.
+        let epoch = self.partition.epoch_at(end + -1);
+        let has_same_epoch = epoch == LeaderEpoch::NONE || epoch == manifest.epoch_at(end + -1);
         Ok(has_same_epoch && last.map_or(Ok(true), |last| self.has_last_batch_of(last))?)
     }
 

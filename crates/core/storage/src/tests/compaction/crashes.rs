@@ -63,7 +63,7 @@ impl ScriptRun {
         let dir = log_dir(&sim);
         dir.session().begin_session().unwrap();
         let log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
-        log.reader().stop_at_missing_batches(true);
+        log.reader().set_replicated(true);
         let log = Some(log);
         dir.session().recovery_is_complete().unwrap();
         let state = ExpectedState { ops: sim.op_count(), now: 10_000, ..ExpectedState::default() };

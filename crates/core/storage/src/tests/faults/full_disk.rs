@@ -177,7 +177,7 @@ fn a_checkpoint_without_room_leaves_the_old_one() {
     log.advance_start(Offset(11)).unwrap();
     let file = PathBuf::from("/data/log-start-offset-checkpoint");
     let before = dir.disk().read(&file).unwrap();
-    log.expire_to(Offset(15)).unwrap();
+    log.raise_start(Offset(15)).unwrap();
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     dir.checkpoints().write_checkpoints().unwrap_err();
     assert_eq!(dir.disk().read(&file).unwrap(), before);

@@ -329,10 +329,10 @@ fn a_log_missing_in_the_checkpoint_has_recovery_point_0() {
     }
 }
 
-/// Readers pass a gap in batches that were synced, and all batches behind it stay. No power failure explains such a
+/// Readers stop at a gap in batches that were synced, and all batches behind it stay. No power failure explains such a
 /// gap, so somebody removed or shortened a file.
 #[test]
-fn readers_pass_a_gap_in_synced_batches() {
+fn a_gap_in_synced_batches_is_damage() {
     let synced = |dir: &crate::LogDir, log: &mut Log| {
         log.flush().unwrap();
         dir.checkpoints().write_checkpoints().unwrap();
@@ -357,7 +357,8 @@ fn readers_pass_a_gap_in_synced_batches() {
         let log = open(&sim, small(), stop);
         let reader = log.reader();
         assert_eq!((reader.damaged_segments(), reader.end().offset), (1, Offset(12)), "{stop:?}");
-        let slice = read_batch(&reader, Offset(2)).unwrap().unwrap();
+        assert!(matches!(read_batch(&reader, Offset(2)), Err(crate::ReadError::Corrupt { .. })), "{stop:?}");
+        let slice = read_batch(&reader, Offset(3)).unwrap().unwrap();
         let mut bytes = [0; HEADER_LEN];
         slice.file.read_exact_at(&mut bytes, slice.position).unwrap();
         assert_eq!(BatchHeader::decode(&bytes).base_offset, Offset(3), "{stop:?}");

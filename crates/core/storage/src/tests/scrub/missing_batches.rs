@@ -16,7 +16,7 @@ fn close_files(log: &Log) {
 #[track_caller]
 fn assert_stops_until_repaired(sim: &SimDisk, log: &mut Log) {
     let (other, batches) = filled(&SimDisk::new());
-    log.reader().stop_at_missing_batches(true);
+    log.reader().set_replicated(true);
     assert!(matches!(read_all(&log.reader()), Err(ReadError::Corrupt { .. })));
     check_all(log);
     repair_all(log, &other.reader()).unwrap();
@@ -64,7 +64,9 @@ fn the_oldest_files_of_an_only_replica_may_be_removed() {
     close_files(&log);
     assert_eq!(read_all(&log.reader()).unwrap().last(), batches.last());
     assert_eq!((check_all(&log), log.reader().damaged_segments()), (vec![], 0));
-    assert_eq!(open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).damage(), []);
+    let dir = log_dir(&sim.fork_after_process_crash());
+    dir.checkpoints().accept_late_start(NAME);
+    assert_eq!(Log::open(&dir, NAME, small(), LastShutdown::ProcessCrash).unwrap().damage(), []);
 }
 
 #[test]
@@ -79,8 +81,8 @@ fn a_gap_that_another_programs_compaction_may_have_left_is_no_damage() {
 }
 
 #[test]
-fn only_consumers_pass_all_gaps_of_an_only_replica() {
-    for (removed, stops) in [(1, [false, true, true]), (0, [false, false, true])] {
+fn consumers_pass_only_the_oldest_files_of_an_only_replica() {
+    for (removed, stops) in [(1, [true, true]), (0, [false, true])] {
         let sim = SimDisk::new();
         let (log, _) = filled(&sim);
         let (reader, gap) = (log.reader(), log.reader().sealed_segments()[removed].base_offset);
@@ -91,7 +93,7 @@ fn only_consumers_pass_all_gaps_of_an_only_replica() {
             Err(ReadError::Corrupt { .. }) => true,
             other => panic!("{other:?}"),
         };
-        assert_eq!([ReadPurpose::Consume, ReadPurpose::Replicate, ReadPurpose::Copy].map(stops_for), stops);
+        assert_eq!([ReadPurpose::Consume, ReadPurpose::Copy].map(stops_for), stops);
     }
 }
 
@@ -100,7 +102,7 @@ fn committed_records_are_not_read_while_their_markers_may_be_missing() {
     let sim = SimDisk::new();
     filled(&sim).0.close().unwrap();
     let reader = open(&sim, small(), LastShutdown::Clean).reader();
-    reader.stop_at_missing_batches(true);
+    reader.set_replicated(true);
     remove(&sim, 1..2);
     let read = reader.read_committed(Offset(0), ReadOptions::up_to(reader.end()));
     assert!(matches!(read, Err(ReadError::Corrupt { .. })));
@@ -108,7 +110,7 @@ fn committed_records_are_not_read_while_their_markers_may_be_missing() {
 
 fn replicated(sim: &SimDisk) -> Log {
     let (log, _) = filled(sim);
-    log.reader().stop_at_missing_batches(true);
+    log.reader().set_replicated(true);
     log.reader().update_inventory().unwrap();
     log.dir().checkpoints().write_checkpoints().unwrap();
     log
@@ -141,7 +143,7 @@ fn missing_batches_expire_only_with_a_later_record() {
         log.close().unwrap();
         remove(&sim, removed);
         let reader = open(&sim, small(), LastShutdown::Clean).reader();
-        reader.stop_at_missing_batches(true);
+        reader.set_replicated(true);
         let config = LogConfig { retention_ms: 1, ..small() };
         let starts: Vec<_> =
             (0..30).map(|now| reader.retained_from(&config, Timestamp(now), end, end).unwrap()).collect();
@@ -193,7 +195,7 @@ fn a_full_disk_does_not_hide_the_loss_of_a_compacted_segment() {
     drop(compacted(&sim));
     remove(&sim, 3..4);
     let mut log = open(&sim, small(), LastShutdown::ProcessCrash);
-    log.reader().stop_at_missing_batches(true);
+    log.reader().set_replicated(true);
     let refuse_file = || sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     let damage = || open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).damage();
     refuse_file();

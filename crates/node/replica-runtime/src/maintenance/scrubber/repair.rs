@@ -2,8 +2,9 @@
 //!
 //! [`replica::repair_step`] decides between the first two, and only an operator's order leads to a `salvage`.
 //! `other_replicas` asks the other brokers along a `route`, and `uploaded_records` asks tiered storage.
-//! `failed_repairs` decides on the next attempt.
+//! `failed_repairs` decides on the next attempt. `expired_holes` need no repair.
 
+mod expired_holes;
 mod failed_repairs;
 mod other_replicas;
 mod route;
@@ -15,6 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use record::Offset;
 use replica::{Health, RepairObstacle, RepairStep, ReplicaRoles, repair_step};
 use storage::{DamagedSegment, LogScrub, RepairError, RepairOptions};
 
@@ -60,7 +62,12 @@ impl Scrubber {
         if !partition.upkeep().cleaning().claim_for_repair() {
             return Err(RepairError::Interrupted.into());
         }
-        let repaired = self.take_steps(partition, damaged);
+        let mut repaired = self.take_steps(partition, damaged);
+        if matches!(repaired, Err(RepairFailure::Waits(RepairObstacle::NoIntactReplica)))
+            && self.expire_hole(partition, damaged)
+        {
+            repaired = self.repair_rest(partition, damaged.base_offset());
+        }
         partition.upkeep().cleaning().release();
         let key = key(partition, damaged.base_offset());
         match &repaired {
@@ -68,6 +75,15 @@ impl Scrubber {
             Err(failure) => self.note_failure(partition, key, failure, failures),
         }
         repaired
+    }
+
+    /// Repairs what is left of the segment at `base_offset` after the log start offset has risen.
+    fn repair_rest(&self, partition: &Arc<Partition>, base_offset: Offset) -> Result<(), RepairFailure> {
+        let scrub = partition.upkeep().scrub().ok_or(RepairError::Interrupted)?;
+        match scrub.check(base_offset, &|bytes| self.pace(bytes, &self.repairs)).map_err(RepairError::from)? {
+            Some(damaged) => self.take_steps(partition, &damaged),
+            None => Ok(()),
+        }
     }
 
     fn take_steps(&self, partition: &Arc<Partition>, damaged: &DamagedSegment) -> Result<(), RepairFailure> {
@@ -122,6 +138,10 @@ impl Scrubber {
 
     /// Notes that a segment has been written again, whose damaged file is at the path `kept`.
     fn note_rewritten(&self, partition: &Partition, kept: &Path) {
+        if let Err(error) = partition.upkeep().restore_first_epochs() {
+            tracing::warn!(log = partition.reader().log_name(), %error,
+                "the leader epochs of repaired records could not be restored");
+        }
         partition.upkeep().cleaning().note_repaired();
         partition.wake_fetches();
         self.metrics.repaired_segments.fetch_add(1, Relaxed);

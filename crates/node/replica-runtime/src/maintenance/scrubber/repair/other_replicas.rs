@@ -123,6 +123,11 @@ impl<'a> OtherReplicas<'a> {
         }
     }
 
+    /// Returns whether `broker` runs a release that has this level of `ottla.version`.
+    pub(super) fn supports(&self, broker: BrokerId, level: i16) -> bool {
+        self.image.broker(broker).is_some_and(|registered| registered.supports(OTTLA_FEATURE, level))
+    }
+
     /// Asks `broker` for the damage that it knows.
     pub(super) fn damage_of(&self, broker: BrokerId) -> DamageReport {
         match self.image.broker(broker).filter(|registered| !registered.fenced) {

@@ -12,7 +12,12 @@ use crate::stop_signal::StopSignal;
 
 /// Returns uploaded batches from the offset `from` on. Blocks, but not beyond `stop`.
 pub fn read_uploaded(tiered: &Arc<TieredReplica>, from: Offset, stop: &StopSignal) -> io::Result<Vec<u8>> {
-    if from >= tiered.records().manifest.end {
+    let uploaded = tiered.records();
+    // The file `remote-log` may have been removed with the segments. No salvage may give up what the store has.
+    if !uploaded.is_known {
+        return Err(io::Error::other("its manifest has not been read yet"));
+    }
+    if from >= uploaded.manifest.end {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "the records are not uploaded"));
     }
     let ((sender, result), replica) = (sync_channel(1), Arc::clone(tiered));
