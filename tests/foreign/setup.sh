@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's
-# tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
-# kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of Kafka
-# (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), the recipe for the tests of
+# tools and broker (kafka), its latest clients (java-clients), our Java programs (java), kafkajs (node), our Go programs
+# with franz-go, kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of
+# Kafka (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), the recipe for the tests of
 # applications in Go (recipes), Avro for Java with a program of ours (avro-jars, avro), clients of a schema registry
 # (serializers), Playwright with axe-core (browser), an identity provider (identity), and DuckDB (duckdb). The
 # distribution has kcat, Chromium, Prometheus (prometheus), nginx (nginx), and the tools that watch and harm a broker.
@@ -21,6 +21,7 @@ python=python$(< .python-version)
 java_release=25
 venv=target/foreign/python
 kafka=target/foreign/kafka
+java_clients=target/foreign/java-clients
 releases=(2.8.2 3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
 flink=target/foreign/flink-jars
 avro=target/foreign/avro-jars
@@ -96,7 +97,7 @@ has_jars() { # DIRECTORY TO
 has_all_jars() {
   local version
   for version in "${releases[@]}"; do has_jars kafka-release "$kafka-$version" || return 1; done
-  has_jars java "$kafka" && has_jars flink "$flink" && has_jars avro "$avro"
+  has_jars java "$kafka" && has_jars java-clients "$java_clients" && has_jars flink "$flink" && has_jars avro "$avro"
 }
 install_jars() { # DIRECTORY TO [MAVEN_OPTION...]
   local pom=tests/foreign/$1/pom.xml to=$2
@@ -223,6 +224,7 @@ install_clients() {
   # Maven runs once at a time, because its store of downloads is not safe for several processes.
   (
     install_jars java "$kafka"
+    install_jars java-clients "$java_clients"
     install_jars flink "$flink"
     install_jars avro "$avro"
     install_releases &

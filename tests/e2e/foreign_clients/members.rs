@@ -15,7 +15,7 @@ use serde_json::json;
 
 use super::clients::Client;
 use super::member_events::{EventKind, EventLog};
-use super::session::{installed, java, source};
+use super::session::{installed, java_client, source};
 
 /// A client library with the group protocol and the assignor that it uses as a member of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -210,7 +210,7 @@ fn command(client: Client) -> Command {
         Client::Aiokafka => in_python("aiokafka"),
         Client::FranzGo => in_go("franz"),
         Client::KafkaGo => in_go("segmentio"),
-        Client::Java => java("Member"),
+        Client::Java => java_client("java", "Member"),
         Client::Kafkajs => {
             let mut command = Command::new(installed("node/bin/node"));
             command.arg(source("node/member.js")).env("OTTLA_NODE_MODULES", installed("node"));

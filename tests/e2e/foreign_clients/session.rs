@@ -7,7 +7,7 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use harness::tools::{kafka_jvm, python};
+use harness::tools::{java_client_jvm, kafka_jvm, python};
 use harness::{lines_of, repository_path};
 use serde_json::Value;
 
@@ -92,19 +92,21 @@ pub fn command(client: Client) -> Command {
             command
         }
         Client::FranzGo => Command::new(installed("go/serve")),
-        Client::Java => java("Client"),
+        Client::Java => java_client("java", "Client"),
         Client::Kcat | Client::Ottla | Client::KafkaGo => unreachable!("this client has no process for jobs"),
     }
 }
 
 /// Returns a command that runs a class with Kafka's libraries and the programs in `tests/foreign/java`.
 pub fn java(class: &str) -> Command {
-    java_with("java", class)
+    let mut command = kafka_jvm(Some(&installed("java")));
+    command.arg(class);
+    command
 }
 
-/// Returns a command that runs a class with Kafka's libraries and the programs in the folder `dir` of `tests/foreign`.
-pub fn java_with(dir: &str, class: &str) -> Command {
-    let mut command = kafka_jvm(Some(&installed(dir)));
+/// Returns a command that runs a program in the folder `dir` of `tests/foreign` with the latest of Kafka's clients.
+pub fn java_client(dir: &str, class: &str) -> Command {
+    let mut command = java_client_jvm(&installed(dir));
     command.arg(class);
     command
 }

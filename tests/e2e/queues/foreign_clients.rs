@@ -12,7 +12,7 @@ use harness::{Broker, codecs, unique};
 use serde_json::{Value, json};
 
 use crate::foreign_clients::clients::{Client, require_fresh};
-use crate::foreign_clients::session::{Process, Reply, Session, installed, java_with, source};
+use crate::foreign_clients::session::{Process, Reply, Session, installed, java_client, source};
 use crate::transactions::writer::Writer;
 
 /// The configs of the group. No lock expires while a test waits, so each delivery count is certain.
@@ -249,7 +249,7 @@ fn command(client: Client) -> Command {
         Client::Java => {
             require_fresh("share/java", &["Worker.java"]);
             require("java", &["-version"]);
-            java_with("share/java", "Worker")
+            java_client("share/java", "Worker")
         }
         Client::FranzGo => {
             require_fresh("share/go", &["go.sum", "main.go"]);

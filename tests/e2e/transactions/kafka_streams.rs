@@ -10,7 +10,7 @@ use harness::tools::output_of;
 use super::librdkafka;
 use crate::cli::ottla;
 use crate::foreign_clients::clients::require_java;
-use crate::foreign_clients::session::java;
+use crate::foreign_clients::session::java_client;
 use crate::operations::links::{self, on};
 use crate::replication::Nodes;
 use crate::streams_groups::streams_groups;
@@ -44,7 +44,7 @@ impl StreamsCounter {
 
     fn launch(bootstrap: &str, state: &tempfile::TempDir, protocol: &str) -> Child {
         let log = std::fs::File::options().create(true).append(true).open(state.path().join("log")).unwrap();
-        let mut command = java("Counter");
+        let mut command = java_client("java", "Counter");
         command.args([bootstrap, state.path().to_str().unwrap(), protocol]).stdin(Stdio::null());
         command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap()
     }

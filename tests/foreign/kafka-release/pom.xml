@@ -17,12 +17,6 @@
 
   <dependencyManagement>
     <dependencies>
-      <!-- The broker needs this small jar, and the registry has none of 4.4.0. -->
-      <dependency>
-        <groupId>org.apache.kafka</groupId>
-        <artifactId>kafka-tools-api</artifactId>
-        <version>4.3.1</version>
-      </dependency>
       <!-- Kafka is built against SLF4J 1.7; other dependencies ask for 2.0, which would not find log4j-slf4j-impl. -->
       <dependency>
         <groupId>org.slf4j</groupId>

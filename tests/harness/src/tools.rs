@@ -31,16 +31,35 @@ pub fn kafka_tool(class: &str) -> Command {
 }
 
 /// Returns the command for a JVM that has Kafka's jars, and our classes in the directory `more`. The caller adds the
-/// main class. The JVM uses only its fast compiler, because the programs run for seconds.
+/// main class.
 pub fn kafka_jvm(more: Option<&Path>) -> Command {
     let kafka = installed_kafka();
-    let mut command = Command::new("java");
-    command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx512m"]);
+    let mut command = short_lived_jvm();
     // The archive halves the time of a start. A JVM that can't use it would say so on stdout, amid a tool's output.
     command.arg(format!("-XX:SharedArchiveFile={}", kafka.join("classes.jsa").display())).arg("-Xlog:cds*=off");
     // The archive counts only for a class path that begins with its own.
     let more = more.map(|dir| format!(":{}", dir.display())).unwrap_or_default();
     command.arg("-cp").arg(format!("{}/libs/*{more}", kafka.display()));
+    command
+}
+
+/// Returns the command for a JVM that has the latest release of Kafka's clients, and our classes in the directory
+/// `classes`. The caller adds the main class. Ends the test as not run if the clients are missing.
+pub fn java_client_jvm(classes: &Path) -> Command {
+    let libs = repository_path("target/foreign/java-clients/libs");
+    if !libs.is_dir() {
+        testkit::cannot_run("Kafka's clients for Java are missing; run tests/foreign/setup.sh");
+    }
+
+    let mut command = short_lived_jvm();
+    command.arg("-cp").arg(format!("{}/*:{}", libs.display(), classes.display()));
+    command
+}
+
+/// Returns the command for a JVM that uses only its fast compiler, because the programs run for seconds.
+fn short_lived_jvm() -> Command {
+    let mut command = Command::new("java");
+    command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx512m"]);
     command
 }
 

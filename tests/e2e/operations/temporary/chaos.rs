@@ -6,7 +6,7 @@ use std::process::Command;
 use harness::batch::{self, Identity, Record};
 use harness::calls::{PRODUCE, base_offset, produce_request};
 use harness::connection::{Connection, framed};
-use harness::tools::{kafka_jvm, python, run};
+use harness::tools::{java_client_jvm, python, run};
 use kafka_protocol::messages::ProduceRequest;
 use rustix::process::Signal;
 
@@ -28,7 +28,7 @@ fn counter(client: Client, protocol: &str) -> String {
     match client {
         Client::Java => {
             require_fresh("chaos/java", &["Count.java"]);
-            command = kafka_jvm(Some(&installed("chaos/java")));
+            command = java_client_jvm(&installed("chaos/java"));
             command.args(["Count", protocol]);
         }
         Client::FranzGo => {

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::{ADMIN, ADMIN_PASSWORD, ottla_as, password_file};
 use crate::foreign_clients::clients::require_fresh;
-use crate::foreign_clients::session::{Process, installed, java_with, source};
+use crate::foreign_clients::session::{Process, installed, java_client, source};
 use crate::operations::http::{get, observed};
 use crate::security::tls::certificates::Certificates;
 
@@ -37,7 +37,7 @@ fn clients() -> Vec<(&'static str, Command)> {
         python_client("kafka_python"),
         ("kafkajs", kafkajs),
         ("franz-go", Command::new(installed("login/go/serve"))),
-        ("java", java_with("login/java", "Login")),
+        ("java", java_client("login/java", "Login")),
     ]
 }
 
