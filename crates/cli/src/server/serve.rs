@@ -185,6 +185,7 @@ impl BrokerArgs {
             rejoins: self.rejoin,
             takes_nodes: self.cluster,
             durable: self.durable,
+            is_temporary: false,
             tls,
             authenticate: self.login,
             links: super::node_links::START,

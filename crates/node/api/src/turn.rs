@@ -25,8 +25,10 @@ use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
 use security::quotas::ClientQuotaAllowances;
 use share_runtime::ConnectionSessions;
+use wire::messages::balancer::BalancerRequest;
 use wire::messages::describe_cluster::DescribeClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
+use wire::messages::schema_registry::SchemaRegistryRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
 use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, ImpersonatedUser, LazyClientAuthorization};
@@ -275,8 +277,9 @@ impl<'f> TurnState<'_, 'f> {
             } else if self.has_early_login {
                 self.check_early_login(frame)?;
             }
-            if let Some(wait) = login::wait_for_jwks(self.node, self.connection, frame) {
-                // The request stays in `frames` until then.
+            let jwks = login::wait_for_jwks(self.node, self.connection, frame);
+            if let Some(wait) = jwks.or_else(|| self.until_writes_are_taken(frame)) {
+                // The request stays in `frames` until then. The next turn checks again for the wrong cluster.
                 return Ok(RequestHandlingResult::Parked(wait));
             }
             // After SaslHandshake v0, SASL messages have no request header (KIP-43), so they can't be decoded below.
@@ -564,6 +567,21 @@ impl TurnState<'_, '_> {
         }
     }
 
+    /// Returns a wait for the request in `frame` if it is a write, and this node still holds its first writes.
+    #[inline]
+    fn until_writes_are_taken(&self, frame: &[u8]) -> Option<PendingResponse> {
+        let remaining = self.node.cluster.peers.first_write_hold().remaining(&self.node.clock)?;
+        if !is_write_of_client(self.apis, frame) {
+            return None;
+        }
+
+        let timer = Timer::after(remaining);
+        Some(Box::pin(async move {
+            timer.await;
+            DeferredResponse::None
+        }))
+    }
+
     /// Returns a wait that ends when the logs of this node are open. It belongs to no request.
     fn until_logs_open(&self) -> PendingResponse {
         let mut opened = self.node.partitions.logs_open.subscribe();
@@ -589,6 +607,19 @@ fn forward(call: &Call<'_>, frame: &[u8]) -> HandlerResult {
 
 fn is_login(api: ApiKey) -> bool {
     matches!(api, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE)
+}
+
+/// Returns whether the response to a request may tell a client that the cluster has stored something.
+#[cold]
+fn is_write_of_client(apis: &[Api], frame: &[u8]) -> bool {
+    let Ok((header, _)) = wire::decode_request_header(frame) else { return false };
+    let Some(api) = Api::find(apis, &header) else { return false };
+    match api.key {
+        ApiKey::PRODUCE | ApiKey::OFFSET_COMMIT | ApiKey::TXN_OFFSET_COMMIT | SchemaRegistryRequest::API_KEY => true,
+        // The active controller serves these too, and tools send them to learn whether the cluster is ready.
+        ApiKey::DESCRIBE_QUORUM | ApiKey::LIST_PARTITION_REASSIGNMENTS | BalancerRequest::API_KEY => false,
+        _ => api.is_decision && !api.is_for_nodes,
+    }
 }
 
 /// Returns whether a request is served before the logs of the node are open: those of other nodes, and the one that

@@ -128,6 +128,8 @@ pub struct ServeOptions {
     pub takes_nodes: bool,
     /// `true` to acknowledge records only when they are on disk (`--durable`).
     pub durable: bool,
+    /// `true` if the node's data ends with its process (`--temporary`).
+    pub is_temporary: bool,
     /// The certificate with which the broker encrypts all listeners whose protocol is PLAINTEXT (`--tls`,
     /// `--tls-cert`); `None` leaves the listeners as configured.
     pub tls: Option<ServeCertificateOptions>,
@@ -197,6 +199,9 @@ fn start_once(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let bound = BoundNode { disk, config, placement: &placement, directories, addresses: &addresses };
     let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, lifecycle } =
         prepare(bound, &observed, options)?;
+    if may_replace_member(&node.config, &placement, options) {
+        node.cluster.peers.first_write_hold().begin();
+    }
     api::topic_creation::create_wanted_topics(&node);
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
@@ -242,6 +247,14 @@ fn load_config(disk: &Disk, options: &ServeOptions) -> Result<Config, StartError
     let loaded = Config::load(&sources(disk, options)?)?;
     loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     Ok(loaded.config)
+}
+
+/// Returns whether the node bootstraps a cluster where the nodes of another one could call it as their member. Nobody
+/// knows a port that the system has just chosen, and the data of a temporary node is lost in any case.
+fn may_replace_member(config: &Config, placement: &ClusterPlacement, options: &ServeOptions) -> bool {
+    let bootstraps = placement.cluster.is_none();
+    let has_fixed_port = config.listeners.iter().any(|listener| listener.bind.port != 0);
+    bootstraps && has_fixed_port && !options.is_temporary
 }
 
 /// Starts the work that a node does only once it is in service.
@@ -390,6 +403,7 @@ fn wait_until_in_service(
     runtime.block_on(async {
         let in_service = async {
             let durability = hosting.opened().await.ok_or(StartError::Stopped)??;
+            node.cluster.peers.first_write_hold().logs_opened(node.clock.monotonic());
             // Only open logs tell in which directories the replicas are.
             node.cluster.peers.start_reports().map_err(StartError::Threads)?;
             node.cluster.peers.first_nodes().watch(node.config.node_id, images.clone()).await;

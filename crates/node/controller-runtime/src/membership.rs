@@ -6,6 +6,7 @@ pub mod advertised_addresses;
 pub mod cluster_acls;
 pub mod fatal_error;
 pub mod first_nodes;
+pub mod first_write_hold;
 pub mod join_decision;
 pub mod joining_node_ids;
 pub mod peer_addresses;

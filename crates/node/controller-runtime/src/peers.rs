@@ -38,6 +38,7 @@ use crate::control::{MetadataControlHandle, QuorumState};
 use crate::membership::accidental_bootstrap_detection::ForeignClusterCalls;
 use crate::membership::fatal_error::ClusterError;
 use crate::membership::first_nodes::FirstNodes;
+use crate::membership::first_write_hold::FirstWriteHold;
 use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExchangeContext};
 pub use all_controllers::NoAnswer;
 pub use broker_lifecycle::{BrokerLifecycleContext, LifecycleEnd};
@@ -88,6 +89,7 @@ struct SharedPeerState {
     roster_exchange: OnceLock<Arc<QuorumRosterExchange>>,
     foreign_calls: ForeignClusterCalls,
     first_nodes: FirstNodes,
+    first_write_hold: FirstWriteHold,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
     /// The lifecycle that keeps the broker registered, until the thread `peers` takes them.
@@ -178,6 +180,7 @@ impl Peers {
             roster_exchange: OnceLock::new(),
             foreign_calls: ForeignClusterCalls::default(),
             first_nodes: FirstNodes::default(),
+            first_write_hold: FirstWriteHold::default(),
             controller: OnceLock::new(),
             lifecycle: Mutex::default(),
             end: watch::Sender::new(None),
@@ -238,6 +241,12 @@ impl Peers {
     /// Returns the nodes that have waited for this one to bootstrap the cluster.
     pub fn first_nodes(&self) -> &FirstNodes {
         &self.0.first_nodes
+    }
+
+    /// Returns the hold of the first writes of clients, which lets the nodes of another cluster call first.
+    #[inline]
+    pub fn first_write_hold(&self) -> &FirstWriteHold {
+        &self.0.first_write_hold
     }
 
     /// Returns the calls of nodes that belong to another cluster.

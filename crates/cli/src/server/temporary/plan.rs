@@ -154,6 +154,7 @@ impl ClusterPlan {
             listen: options.listen.or_else(|| Some("127.0.0.1:0".to_owned())),
             join: first_node.iter().map(SocketAddr::to_string).collect(),
             metrics: options.metrics.filter(|_| first_node.is_none()),
+            is_temporary: true,
             links: crate::server::node_links::START,
             ..options
         }

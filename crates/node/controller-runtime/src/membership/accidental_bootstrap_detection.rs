@@ -16,7 +16,7 @@ use parking_lot::{Mutex, MutexGuard};
 use record::Uuid;
 use replica_runtime::internal_topics::is_internal;
 
-/// The time after the last call at which the other cluster counts as gone. Its nodes call at least once a second.
+/// The time after the last call at which the other cluster counts as gone. Its nodes call four times a second.
 const MEMORY: Duration = Duration::from_secs(10);
 
 /// The calls of nodes that belong to another cluster and take this node for one of theirs.

@@ -30,8 +30,9 @@ use super::quorum_roster_request::{self, QuorumRosterAnswer};
 use super::stale_node_marker_file;
 use crate::control::{MetadataControlHandle, QuorumState};
 
-/// The time between two calls of one address by a node without a leader.
-const PAUSE: Duration = Duration::from_millis(500);
+/// The time between two calls of one address by a node without a leader. A member that has lost its disk
+/// [holds its first writes](super::first_write_hold) only for two such calls.
+const PAUSE: Duration = Duration::from_millis(250);
 /// The time between two calls by a sole voter of the nodes that its settings name.
 const LONG_PAUSE: Duration = Duration::from_secs(5);
 

@@ -23,6 +23,11 @@ use crate::membership::peer_addresses::addresses;
 /// The largest number of requests to one node that have no response yet.
 const REQUESTS_MAX: usize = 1024;
 
+/// The longest pause between two attempts to connect to a member of the quorum. With its jitter it ends before the
+/// leader's next heartbeat, which follows after 200 ms and causes the attempt. A member that has lost its disk
+/// [holds its first writes](crate::membership::first_write_hold) only for two such calls.
+const MEMBER_RETRY_PAUSE_MAX: Duration = Duration::from_millis(150);
+
 impl Peers {
     /// Starts the thread `peers`, unless it runs already. A single node calls this when another one joins.
     ///
@@ -47,13 +52,14 @@ impl Peers {
             connect: ConnectOptions { request_timeout: self.0.client_timeout, ..options.connect.clone() },
             ..options.clone()
         };
+        let to_members = LinkOptions { backoff: Backoff { max: MEMBER_RETRY_PAUSE_MAX, ..options.backoff }, ..options };
         let (control, listener) = (Arc::clone(&self.0.control), Arc::clone(&self.0.listener));
         let sender = RaftSenderContext { cluster: self.0.cluster, control, listener };
         let running = PeerRuntime {
             controllers: Links::new(handle.clone(), to_active.clone()),
             heartbeats: Links::new(handle.clone(), to_active),
             forwarding: Links::new(handle.clone(), patient),
-            transport: RaftTransport::new(sender, handle.clone(), options),
+            transport: RaftTransport::new(sender, handle.clone(), to_members),
             runtime: handle.clone(),
         };
         // Before the tasks below, which expect it.
