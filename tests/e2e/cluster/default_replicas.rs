@@ -6,10 +6,12 @@ use harness::connection::Connection;
 use harness::tools::output_of;
 use kafka_protocol::messages::AlterPartitionReassignmentsRequest;
 use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{cluster_of, ended, shown, until};
 use crate::cli::ottla;
+
+mod config_resets;
 
 /// Waits until each partition of `topic` has `count` replicas, and none is moving.
 fn until_replicas(node: &Broker, topic: &str, count: usize) {
@@ -20,10 +22,19 @@ fn until_replicas(node: &Broker, topic: &str, count: usize) {
     });
 }
 
-/// Returns the value of `min.insync.replicas` that `topic` has as its own config; null without one.
-fn own_min_in_sync(node: &Broker, topic: &str) -> Value {
+/// The results of [`min_isr`] for a topic with the automatic value, and for one without any value.
+const AUTOMATIC: &str = "2 from default";
+const INHERITED: &str = "1 from all brokers";
+
+/// Returns the `min.insync.replicas` of `topic` with its source, such as `3 from topic`.
+fn min_isr(node: &Broker, topic: &str) -> String {
     let config = shown(node, &["config", "describe", "--topic", topic, "min.insync.replicas"]);
-    if config["from"] == "topic" { config["value"].clone() } else { Value::Null }
+    format!("{} from {}", config["value"].as_str().unwrap(), config["from"].as_str().unwrap())
+}
+
+/// Runs `ottla` with the words of `line`, which must succeed, and returns its output.
+fn run(node: &Broker, line: &str) -> String {
+    String::from_utf8(output_of(ottla(node, &[]).args(line.split(' ')), b"")).unwrap()
 }
 
 /// Waits until all running nodes know `topic`.
@@ -50,7 +61,7 @@ fn topics_get_three_replicas_of_which_two_must_be_in_sync_also_while_a_node_is_s
     for topic in ["made", "later", "automatic"] {
         until_known(&nodes, topic);
         until_replicas(&nodes[1], topic, 3);
-        assert_eq!(own_min_in_sync(&nodes[1], topic), json!("2"), "{topic}");
+        assert_eq!(min_isr(&nodes[1], topic), AUTOMATIC, "{topic}");
     }
 
     // The cluster has stored the same value by itself.
@@ -87,15 +98,20 @@ fn topics_grow_with_the_cluster_unless_somebody_has_chosen_their_replicas() {
     let join = ["--join", first.bootstrap()];
     let _second = Broker::own(&join);
     until_replicas(&first, "early", 2);
-    assert_eq!(own_min_in_sync(&first, "early"), Value::Null, "a restart of either node would stop the writes");
+    assert_eq!(min_isr(&first, "early"), INHERITED, "a restart of either node would stop the writes");
     let _third = Broker::own(&join);
     for topic in ["__consumer_offsets", "__transaction_state", "early", "automatic", "undeleted", "lax"] {
         until_replicas(&first, topic, 3);
-        assert_eq!(own_min_in_sync(&first, topic), json!(if topic == "lax" { "1" } else { "2" }), "{topic}");
+        let expected = match topic {
+            "lax" => "1 from topic",
+            "__transaction_state" => "2 from topic",
+            _ => AUTOMATIC,
+        };
+        assert_eq!(min_isr(&first, topic), expected, "{topic}");
     }
     for topic in ["chosen", "pinned"] {
         until_replicas(&first, topic, 1);
-        assert_eq!(own_min_in_sync(&first, topic), Value::Null, "{topic}");
+        assert_eq!(min_isr(&first, topic), INHERITED, "{topic}");
     }
 }
 
@@ -111,26 +127,13 @@ fn topic_replicas_sets_min_insync_replicas_and_a_plain_reassignment_does_not() {
     Connection::open(&nodes[0]).call(0, &AlterPartitionReassignmentsRequest::default().with_topics(vec![moved]));
     on_first("topic replicas 3 later --no-wait");
     on_first("topic replicas 3 raised");
-    assert_eq!(own_min_in_sync(&nodes[0], "raised"), json!("2"));
-    for (topic, expected) in [("later", json!("2")), ("moved", Value::Null)] {
+    assert_eq!(min_isr(&nodes[0], "raised"), AUTOMATIC);
+    for (topic, expected) in [("later", AUTOMATIC), ("moved", INHERITED)] {
         until_replicas(&nodes[0], topic, 3);
-        assert_eq!(own_min_in_sync(&nodes[0], topic), expected, "{topic}");
+        assert_eq!(min_isr(&nodes[0], topic), expected, "{topic}");
     }
     on_first("topic replicas 3 moved");
-    assert_eq!(own_min_in_sync(&nodes[0], "moved"), json!("2"));
+    assert_eq!(min_isr(&nodes[0], "moved"), AUTOMATIC);
     let (code, said) = ended(&nodes[0], &["topic", "replicas", "2", "moved"]);
     assert!(code == Some(0) && said.contains("ottla topic alter moved --set min.insync.replicas=1"), "{said}");
-}
-
-#[test]
-fn a_topic_that_a_restore_has_given_fewer_replicas_grows_again() {
-    let (nodes, new, backup) = (cluster_of(2), Broker::own(&[]), tempfile::tempdir().unwrap());
-    let run = |node: &Broker, line: &str| output_of(ottla(node, &[]).args(line.split(' ')), b"");
-    run(&nodes[0], "topic create two --replication-factor 2");
-    run(&nodes[0], "topic create one --replication-factor 1");
-    run(&nodes[0], &format!("backup {}", backup.path().display()));
-    run(&new, &format!("restore {}", backup.path().display()));
-    let _second = Broker::own(&["--join", new.bootstrap()]);
-    until_replicas(&new, "two", 2);
-    until_replicas(&new, "one", 1);
 }

@@ -3,6 +3,7 @@
 //! Both sides depend on this crate and not on each other. So a new key doesn't rebuild the core, and the tools read
 //! the tables of keys without it.
 
+pub mod automatic_min_isr;
 pub mod dynamic;
 pub mod groups;
 pub mod keys;

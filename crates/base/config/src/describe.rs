@@ -11,6 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use config_types::automatic_min_isr;
 use config_types::dynamic::{Configs, DynamicConfigs};
 
 use crate::definition::equivalent_broker_keys::{self, ConfigKeySynonym};
@@ -74,6 +75,15 @@ pub struct ConfigValueWithSource<'a> {
 }
 
 impl DescribedConfig<'_> {
+    /// Returns a fact that is reported like a config, although nobody can set it.
+    pub fn read_only_flag(name: &'static str, value: bool) -> DescribedConfig<'static> {
+        DescribedConfig {
+            value: Some(Cow::Owned(value.to_string())),
+            kind: Some(ConfigType::Boolean),
+            ..unknown(name, Vec::new())
+        }
+    }
+
     /// Returns whether the config's value must not be shown, because it is or may be a secret.
     pub fn is_sensitive(&self) -> bool {
         matches!(self.kind, None | Some(ConfigType::Password))
@@ -90,6 +100,8 @@ pub struct ConfigLayers<'a> {
     broker: Option<&'a Configs>,
     /// The configs that were set for all brokers at run time.
     default_broker: &'a Configs,
+    /// `true` if the default of `min.insync.replicas` for the described topic is the automatic value (ADR 16).
+    has_automatic_min_isr: bool,
 }
 
 impl<'a> ConfigLayers<'a> {
@@ -97,7 +109,13 @@ impl<'a> ConfigLayers<'a> {
     /// set at run time.
     pub fn new(config: &'a Config, dynamic: &'a dyn DynamicConfigs) -> ConfigLayers<'a> {
         let broker = dynamic.of_broker(config.node_id);
-        ConfigLayers { config, dynamic, broker, default_broker: dynamic.of_all_brokers() }
+        ConfigLayers { config, dynamic, broker, default_broker: dynamic.of_all_brokers(), has_automatic_min_isr: false }
+    }
+
+    /// Returns these sources for a topic whose `min.insync.replicas` returns to the automatic value when it is reset.
+    /// That value takes precedence over those of the brokers.
+    pub fn with_automatic_min_isr(self) -> ConfigLayers<'a> {
+        ConfigLayers { has_automatic_min_isr: true, ..self }
     }
 
     /// Returns the wanted configs of a topic that has set `own`, with their values and sources.
@@ -117,8 +135,18 @@ impl<'a> ConfigLayers<'a> {
         let default = || info.default.map(Cow::Borrowed);
         let in_force =
             own.map(|value| info.kind.normalize(value)).or_else(|| self.topic_default(info)).or_else(default);
+
+        if self.has_automatic_min_isr && info.name == automatic_min_isr::KEY {
+            values.insert(0, sourced(info.name, automatic_min_isr::VALUE, ConfigSource::Default));
+        }
         if let Some(value) = own {
-            values.insert(0, sourced(info.name, value, ConfigSource::DynamicTopic));
+            let shown = automatic_min_isr::displayed(info.name, value);
+            let inherited = values.first().and_then(|first| first.value.as_deref());
+            // The automatic value is the topic's own only where a reset would change it, as after a loss of replicas.
+            let is_default = automatic_min_isr::is_stored(info.name, value) && inherited == Some(shown);
+            if !is_default {
+                values.insert(0, sourced(info.name, shown, ConfigSource::DynamicTopic));
+            }
         }
         described(info, info.name, in_force, values)
     }
@@ -134,6 +162,9 @@ impl<'a> ConfigLayers<'a> {
 
     fn new_topic_key(&self, info: &'static ConfigKeyInfo, own: &'a BTreeMap<String, String>) -> DescribedConfig<'a> {
         let found = match own.get(info.name) {
+            Some(value) if automatic_min_isr::is_stored(info.name, value) => {
+                Some((Cow::Borrowed(automatic_min_isr::VALUE), ConfigSource::Default))
+            }
             Some(value) => Some((Cow::Borrowed(value.as_str()), ConfigSource::DynamicTopic)),
             None => self.nearest_topic_default(info),
         };

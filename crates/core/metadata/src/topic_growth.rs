@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use config_types::automatic_min_isr;
 use config_types::keys::AUTO_MIN_IN_SYNC;
 use record::TopicId;
 
@@ -15,8 +16,12 @@ use crate::{ConfigResource, Image, Partition, Record, Topic};
 
 /// The smallest number of replicas with which a partition both keeps its records and takes more when a node fails.
 pub const SAFE_REPLICAS: usize = 3;
-/// The value of `min.insync.replicas` for a topic with at least [`SAFE_REPLICAS`].
-pub const SAFE_IN_SYNC: &str = "2";
+/// The value of `min.insync.replicas` for a topic with at least [`SAFE_REPLICAS`], as the metadata stores it.
+pub const SAFE_IN_SYNC: &str = automatic_min_isr::STORED;
+
+/// The key for which DescribeConfigs reports whether a topic [is growing](is_growing), as `true` or `false`. It is no
+/// config, so a response has it only if the request names it.
+pub const GROWING_KEY: &str = "ottla.replicas.growing";
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 const PREFIX: &str = "growth.";
@@ -59,12 +64,35 @@ pub fn growing_topics(image: &Image) -> impl Iterator<Item = &Topic> {
     automatic.filter_map(|(id, _)| Some(&**image.topic_by_id(id.parse().ok()?)?))
 }
 
+/// Returns whether the controller adds replicas to `topic` as brokers join.
+pub fn is_growing(image: &Image, topic: &Topic) -> bool {
+    Growth::of(image, topic.id) == Some(Growth::Automatic)
+}
+
 /// Returns whether the cluster metadata has nobody's choice of `min.insync.replicas` for `topic`.
 pub fn has_open_min_in_sync(image: &Image, topic: &Topic) -> bool {
+    topic.configs.value(MIN_IN_SYNC).is_none() && has_open_cluster_min_isr(image)
+}
+
+/// Returns whether a reset of the `min.insync.replicas` of `topic` leads to [`SAFE_IN_SYNC`] instead of the value for
+/// all brokers, if the settings of the controller's node allow that.
+pub fn resets_to_automatic_min_isr(image: &Image, topic: &Topic) -> bool {
+    // A topic without a value, such as one from Apache Kafka, has nothing to reset, and stays as it is.
+    topic.configs.value(MIN_IN_SYNC).is_some()
+        && has_open_cluster_min_isr(image)
+        && topic.partitions.iter().all(|partition| lasting_replicas(partition) >= SAFE_REPLICAS)
+}
+
+/// Returns the number of replicas that `partition` has before or after its running reassignment, whichever is lower.
+fn lasting_replicas(partition: &Partition) -> usize {
+    partition.replicas.len() - partition.adding_replicas().len().max(partition.removing_replicas().len())
+}
+
+/// Returns whether the cluster metadata has nobody's choice of `min.insync.replicas` for all brokers.
+fn has_open_cluster_min_isr(image: &Image) -> bool {
     let for_all = image.default_broker_configs();
     // The controller itself stores 1 for all brokers when the second one joins, so that value is nobody's choice.
-    topic.configs.value(MIN_IN_SYNC).is_none()
-        && for_all.value(MIN_IN_SYNC) == Some("1")
+    for_all.value(MIN_IN_SYNC) == Some("1")
         && for_all.value(AUTO_MIN_IN_SYNC).is_none_or(|flag| flag.trim().eq_ignore_ascii_case("true"))
 }
 

@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn only_keys_that_nobody_has_set_get_safe_values() {
-        let (automatic, two) = (&[(MIN_IN_SYNC, "1")][..], Some("2"));
+        let (automatic, two) = (&[(MIN_IN_SYNC, "1")][..], Some(SAFE_IN_SYNC));
         for (brokers, file, stored, factor, expected) in [
             (1, "", &[][..], -1, (1, None)),
             (2, "", automatic, -1, (2, None)),

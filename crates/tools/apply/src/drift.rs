@@ -122,6 +122,7 @@ pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
 fn added_to_topic<'s>(topic: &WantedTopic, present: &'s TopicState) -> Vec<&'s String> {
     let value = |key: &str| present.configs.get(key).filter(|one| one.is_own()).and_then(|one| one.value.as_deref());
     let is_mirror = value(client::links::MIRROR).is_some();
+    // Brokers of Kafka report the automatic value as the topic's own, and so do all if 0.41.0 has stored it.
     let is_automatic =
         |key: &str| key == "min.insync.replicas" && value(key) == Some("2") && present.replication_factor >= 3;
     let added = added_keys(Some(&topic.configs), &present.configs).into_iter();

@@ -18,7 +18,6 @@ use crate::risk::Risk;
 use crate::state::{ClusterState, ConfigState, Configs, TopicState};
 use crate::wanted::{FileError, Location, Rule, Settings, Wanted, WantedTopic};
 
-const MIN_ISR: &str = "min.insync.replicas";
 const QUOTAS: [&str; 5] = [
     "connection_creation_rate",
     "consumer_byte_rate",
@@ -99,11 +98,6 @@ impl Plan {
     fn create_topic(&mut self, at: &Location, name: &str, topic: &WantedTopic) {
         let WantedTopic { partitions, replication_factor, ref configs } = *topic;
         self.check_unset(at, configs, |key| description(key).is_some());
-        // Ottla gives a new topic with three or more replicas a value of its own.
-        if configs.get(MIN_ISR) == Some(&None) && replication_factor.is_none_or(|replicas| replicas >= 3) {
-            let differences = vec![Difference::new::<&str>(MIN_ISR, None, None)];
-            self.add(at, Action::AlterTopic(name.to_owned(), requested(&differences)), differences);
-        }
         let configs: Vec<_> = configs.iter().filter_map(|(key, value)| Some((key.clone(), value.clone()?))).collect();
         let mut differences = vec![
             Difference::new("partitions", None, partitions),
@@ -305,7 +299,7 @@ fn compare_configs(settings: &Settings<String>, configs: &Configs) -> Vec<Differ
 fn assess(difference: &mut Difference, topic: &TopicState, state: &ClusterState) {
     let key = &difference.key;
     if difference.is_unset {
-        difference.after = state.topic_defaults.get(key).cloned();
+        difference.after = topic.defaults.get(key).or_else(|| state.topic_defaults.get(key)).cloned();
     }
     let mut before = difference.before.clone();
     // Ottla reports Kafka's default of a minute, but keeps a deleted topic longer while nobody has set the delay.

@@ -10,6 +10,8 @@ use crate::listing;
 use crate::ownership::Kind;
 use crate::wanted::{Settings, Wanted};
 
+const MIN_ISR: &str = "min.insync.replicas";
+
 /// The number of topics or groups in one request. Ottla describes at most 10,000 configs of groups at once.
 const BATCH_LEN: usize = 200;
 
@@ -61,6 +63,8 @@ pub(crate) struct TopicState {
     /// The lowest number of replicas that a partition has when the running reassignments have ended.
     pub replication_factor: i16,
     pub configs: Configs,
+    /// The values after a reset of those configs whose default differs between topics.
+    pub defaults: BTreeMap<String, String>,
 }
 
 pub(crate) type Configs = BTreeMap<String, ConfigState>;
@@ -143,6 +147,22 @@ impl ClusterState {
         let unset: BTreeSet<&str> = unset.chain(owned).map(String::as_str).collect();
         if let Some(any_topic) = names.first().filter(|_| !unset.is_empty()) {
             self.topic_defaults = admin.describe_topic_defaults(any_topic, &Vec::from_iter(unset)).await?;
+        }
+
+        for (name, configs) in settings {
+            let may_reset = configs.get(MIN_ISR).map_or_else(|| is_owned(name), Option::is_none);
+            if may_reset {
+                self.read_min_isr_default(admin, name).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the `min.insync.replicas` that the topic `name` has after a reset, which depends on its replicas.
+    async fn read_min_isr_default(&mut self, admin: &Admin, name: &str) -> Result<(), RequestError> {
+        let Some(topic) = self.topics.get_mut(name) else { return Ok(()) };
+        if topic.configs.get(MIN_ISR).is_some_and(ConfigState::is_own) {
+            topic.defaults = admin.describe_topic_defaults(name, &[MIN_ISR]).await?;
         }
         Ok(())
     }
@@ -227,6 +247,7 @@ impl ClusterState {
             let replicas =
                 partitions.map(|one| targets.get(&(&*name, one.index)).copied().unwrap_or(one.replicas.len()));
             let state = TopicState {
+                defaults: BTreeMap::new(),
                 id: topic.id,
                 partitions: i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX),
                 replication_factor: i16::try_from(replicas.min().unwrap_or(0)).unwrap_or(i16::MAX),

@@ -27,7 +27,13 @@ pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Op
         let changes =
             ResourceConfigChanges { resource: ConfigResource::Topic(Arc::clone(topic)), changes: vec![change] };
         let rules = Arc::new(AcceptAllConfigRules);
-        MetadataOp::AlterConfigs(AlterConfigs { resources: vec![changes], replace: false, validate_only: false, rules })
+        MetadataOp::AlterConfigs(AlterConfigs {
+            resources: vec![changes],
+            replace: false,
+            validate_only: false,
+            chooses_min_isr: true,
+            rules,
+        })
     })
 }
 

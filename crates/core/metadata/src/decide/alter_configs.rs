@@ -11,7 +11,7 @@ use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
 use crate::decide::{ottla_configs, tiering};
 use crate::records::ConfigRecord;
-use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, mirror_rules, rollback};
+use crate::{ConfigResource, Configs, Image, Record, Refusal, check_topic_name, mirror_rules, rollback, topic_growth};
 
 /// The maximum number of configs that one request may change, which limits the size of its batch in the metadata log.
 pub const MAX_CONFIGS_PER_BATCH: usize = 10_000;
@@ -36,6 +36,9 @@ pub struct AlterConfigs {
     pub replace: bool,
     /// If set, the controller only validates the request and changes nothing.
     pub validate_only: bool,
+    /// `true` if the settings of the controller's node let a topic get the automatic `min.insync.replicas=2` when the
+    /// request resets that config.
+    pub chooses_min_isr: bool,
     /// The rules by which the controller checks keys and values of configs.
     pub rules: Arc<dyn ConfigRules>,
 }
@@ -166,7 +169,13 @@ pub(super) fn set_valid(
     resource: ConfigResource,
     configs: BTreeMap<&str, &str>,
 ) -> Vec<Record> {
-    let intent = AlterConfigs { resources: Vec::new(), replace: false, validate_only: false, rules: Arc::clone(rules) };
+    let intent = AlterConfigs {
+        resources: Vec::new(),
+        replace: false,
+        validate_only: false,
+        chooses_min_isr: false,
+        rules: Arc::clone(rules),
+    };
     let set = |(key, value): (&str, &str)| ConfigChange {
         key: key.into(),
         operation: ConfigOperation::Set,
@@ -224,6 +233,9 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
         check_len(&change.key, value.as_deref().unwrap_or_default())?;
         next.insert(&change.key, value);
     }
+    if let Some(value @ None) = next.get_mut(MIN_IN_SYNC) {
+        *value = min_isr_after_reset(image, intent, &wanted.resource);
+    }
     check_unfinished_restore(&wanted.resource, current, &next)?;
     mirror_rules::check_configs(image, &wanted.resource, &next)?;
     // The result is checked as a whole, because one config can limit another.
@@ -246,6 +258,17 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
     let changes: Vec<Record> = changed.map(|(key, value)| record(&wanted.resource, key, value)).collect();
     eligible_leaders::check_configs(image, &wanted.resource, &changes)?;
     Ok(changes.into_iter().chain(remote_log).collect())
+}
+
+/// Returns the `min.insync.replicas` that `resource` stores after a request has omitted or deleted the key.
+fn min_isr_after_reset(image: &Image, intent: &AlterConfigs, resource: &ConfigResource) -> Option<String> {
+    let ConfigResource::Topic(name) = resource else { return None };
+    let topic = image.topic(name)?;
+    if intent.chooses_min_isr && topic_growth::resets_to_automatic_min_isr(image, topic) {
+        Some(topic_growth::SAFE_IN_SYNC.to_owned())
+    } else {
+        None
+    }
 }
 
 /// Returns whether the changes `next` set `min.insync.replicas=1` for all brokers. The value alone doesn't show that an

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use config_types::automatic_min_isr;
 use record::BrokerId;
 
 use super::event::{Event, NAMES_MAX, kind};
@@ -167,7 +168,8 @@ impl Changes {
 
     fn add_config(&mut self, config: &ConfigRecord) {
         let change = format!("{} {}", if config.value.is_some() { "set" } else { "unset" }, short(&config.name));
-        let value = config.value.as_ref().map(|value| format!("={}", short(value))).unwrap_or_default();
+        let value = config.value.as_deref().map(|value| automatic_min_isr::displayed(&config.name, value));
+        let value = value.map(|value| format!("={}", short(value))).unwrap_or_default();
         let (owner, group) = match config.resource() {
             Some(ConfigResource::Topic(topic)) => {
                 return self.event(kind::CONFIG, format!("{change}{value} for topics")).add(&topic, None);

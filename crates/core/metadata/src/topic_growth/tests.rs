@@ -30,7 +30,7 @@ fn the_config_comes_with_the_last_replica_that_gets_in_sync() {
     };
     let half = decided(&image, in_sync(0), true);
     assert_eq!(state(&half), (Some(Growth::Automatic), None));
-    assert_eq!(state(&decided(&half, in_sync(1), true)), (None, Some("2".to_owned())));
+    assert_eq!(state(&decided(&half, in_sync(1), true)), (None, Some(SAFE_IN_SYNC.to_owned())));
     assert_eq!(state(&decided(&half, in_sync(1), false)), (None, None));
 }
 

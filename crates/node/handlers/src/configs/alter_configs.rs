@@ -12,6 +12,7 @@ use api::call::{Call, HandlerResult};
 use api::node::Node;
 use api::topic_rules::requester;
 use config::dynamic;
+use controller_runtime::default_replication_factor::chooses_min_in_sync;
 use controller_runtime::peers::ForwardedClient;
 use metadata::ConfigResource;
 use metadata::decide::{AlterConfigs, ConfigChange, ConfigOperation, ResourceConfigChanges};
@@ -146,7 +147,9 @@ impl ConfigAlteration {
             });
             results.push(AlterConfigsResult { resource_type, resource_name, error: checked.err() });
         }
-        let for_controller = AlterConfigs { resources, replace, validate_only, rules: call.node.config_rules() };
+        let chooses_min_isr = chooses_min_in_sync(&call.node.config, call.view.image());
+        let for_controller =
+            AlterConfigs { resources, replace, validate_only, chooses_min_isr, rules: call.node.config_rules() };
         let client = call.connection.forwarded();
         ConfigAlteration {
             node: Arc::clone(call.node),

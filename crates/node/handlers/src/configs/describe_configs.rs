@@ -6,7 +6,9 @@ use std::collections::{BTreeSet, HashSet};
 use access::Operation;
 use api::call::{Call, HandlerResult};
 use config::describe::{ConfigLayers, DescribedConfig};
-use metadata::check_topic_name;
+use controller_runtime::default_replication_factor::chooses_min_in_sync;
+use metadata::topic_growth::{self, GROWING_KEY};
+use metadata::{Topic, check_topic_name};
 use net::Outbox;
 use wire::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
@@ -108,8 +110,13 @@ fn find<'a>(
         (TOPIC, name) => {
             check_topic_name(name)
                 .map_err(|error| KafkaError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, error.kafka_message(name)))?;
-            layers
-                .topic(&call.view.image().topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?.configs, is_wanted)
+            let topic = call.view.image().topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+            let mut configs = layers_of_topic(call, *layers, topic).topic(&topic.configs, is_wanted);
+            if keys.contains(GROWING_KEY) {
+                let is_growing = topic_growth::is_growing(call.view.image(), topic);
+                configs.push(DescribedConfig::read_only_flag(GROWING_KEY, is_growing));
+            }
+            configs
         }
         (BROKER, "") => layers.default_broker(),
         (BROKER, name) => match name.parse::<i32>() {
@@ -129,6 +136,16 @@ fn find<'a>(
     };
     all.retain(|described| is_wanted(described.name));
     Ok(all)
+}
+
+/// Returns `layers` with the default that only `topic` has.
+fn layers_of_topic<'a>(call: &Call<'_>, layers: ConfigLayers<'a>, topic: &Topic) -> ConfigLayers<'a> {
+    let image = call.view.image();
+    if topic_growth::resets_to_automatic_min_isr(image, topic) && chooses_min_in_sync(&call.node.config, image) {
+        layers.with_automatic_min_isr()
+    } else {
+        layers
+    }
 }
 
 fn invalid_request(text: &str) -> KafkaError {

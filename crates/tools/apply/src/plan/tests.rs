@@ -17,7 +17,8 @@ fn plan(text: &str, state: &ClusterState) -> Plan {
 /// Returns a cluster with the user `alice`, and the topic `t` with two partitions, three replicas and one config.
 fn cluster(key: &str, value: &str, origin: ConfigOrigin) -> ClusterState {
     let configs = [(key.to_owned(), ConfigState { value: Some(value.to_owned()), origin })].into();
-    let topic = TopicState { id: TopicId::ZERO, partitions: 2, replication_factor: 3, configs };
+    let topic =
+        TopicState { id: TopicId::ZERO, partitions: 2, replication_factor: 3, configs, defaults: Default::default() };
     ClusterState { topics: [("t".to_owned(), topic)].into(), users: ["alice".to_owned()].into(), ..Default::default() }
 }
 

@@ -43,7 +43,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         ),
     // `effective_settings::flag` reads the value.
     flag(AUTO_MIN_IN_SYNC).default("true").scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
-        "Gives a topic min.insync.replicas=2 as its own config when it is created with three or more replicas, \
+        "Gives a topic min.insync.replicas=2 as its default when it is created with three or more replicas, \
              grows to three, or gets them from ottla topic replicas, unless somebody has set that key for the topic \
              or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
     ),

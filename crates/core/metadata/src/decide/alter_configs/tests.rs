@@ -5,7 +5,7 @@ use record::{BrokerId, Uuid};
 use super::*;
 use crate::decide::topics::delete_topics;
 use crate::decide::{DeleteTopics, TopicSelector};
-use crate::testing::{add_topic, brokers, committed, uuid};
+use crate::testing::{add_described, add_topic, brokers, committed, uuid};
 
 /// Rules for tests with two configs: `size`, a number below 100, and `list`. `size` must not be 13 if `list` contains
 /// `unlucky`.
@@ -69,7 +69,13 @@ fn set(key: &str, value: &str) -> ConfigChange {
 fn intent(resources: Vec<(ConfigResource, Vec<ConfigChange>)>) -> AlterConfigs {
     let resources =
         resources.into_iter().map(|(resource, changes)| ResourceConfigChanges { resource, changes }).collect();
-    AlterConfigs { resources, replace: false, validate_only: false, rules: Arc::new(TestConfigRules) }
+    AlterConfigs {
+        resources,
+        replace: false,
+        validate_only: false,
+        chooses_min_isr: true,
+        rules: Arc::new(TestConfigRules),
+    }
 }
 
 /// Returns the cluster metadata after a valid change of the configs of topic `a`.
@@ -254,6 +260,65 @@ fn a_replacement_that_repeats_one_in_sync_is_no_choice() {
         let wanted = intent(vec![(ConfigResource::DefaultBroker, vec![set(MIN_IN_SYNC, "1")])]);
         let decision = decide(&image, &AlterConfigs { replace, rules: Arc::new(NoConfigChecks), ..wanted }).unwrap();
         assert_eq!(decision.records.len(), records, "{:?}", decision.records);
+    }
+}
+
+/// Returns a cluster with `min.insync.replicas={for_all}` for all brokers. Its topic `t` has one `partition`, and the
+/// value `stored` for that key.
+fn with_min_isr(partition: &str, stored: Option<&str>, for_all: &str) -> Image {
+    let mut image = crate::testing::with_elr(&brokers(&[1, 2, 3, 4], &[]));
+    add_described(&mut image, &[partition]);
+    let of_topic = ConfigRecord::new(&topic("t"), MIN_IN_SYNC, stored.map(Arc::from));
+    let of_brokers = ConfigRecord::new(&ConfigResource::DefaultBroker, MIN_IN_SYNC, Some(for_all.into()));
+    crate::testing::after(&image, vec![of_topic.into(), of_brokers.into()])
+}
+
+/// Returns the two requests that reset the `min.insync.replicas` of the topic `t`: one omits it, one deletes it.
+fn min_isr_resets() -> [AlterConfigs; 2] {
+    let omission = intent(vec![(topic("t"), vec![set("size", "5")])]);
+    let deletion = intent(vec![(topic("t"), vec![change(MIN_IN_SYNC, ConfigOperation::Delete, None)])]);
+    [
+        AlterConfigs { replace: true, rules: Arc::new(NoConfigChecks), ..omission },
+        AlterConfigs { rules: Arc::new(NoConfigChecks), ..deletion },
+    ]
+}
+
+fn min_isr_after(image: &Image, request: &AlterConfigs) -> Option<String> {
+    let image = committed(image, &decide(image, request).unwrap());
+    image.topic("t").unwrap().configs.value(MIN_IN_SYNC).map(str::to_owned)
+}
+
+#[test]
+fn a_reset_of_min_isr_leads_to_the_value_of_a_new_topic() {
+    const THREE: &str = "on 1,2,3 isr 1,2 leader 1";
+    const AUTOMATIC: Option<&str> = Some(topic_growth::SAFE_IN_SYNC);
+    for (partition, stored, for_all, expected) in [
+        (THREE, AUTOMATIC, "1", AUTOMATIC),
+        // Also what 0.41.0 has stored by itself.
+        (THREE, Some("2"), "1", AUTOMATIC),
+        (THREE, Some("1"), "1", AUTOMATIC),
+        (THREE, Some("3"), "1", AUTOMATIC),
+        (THREE, None, "1", None),
+        (THREE, AUTOMATIC, "3", None),
+        ("on 1,2 isr 1,2 leader 1", AUTOMATIC, "1", None),
+        ("on 1,2,3,4 isr 1,2,3 leader 1 adding 4 removing 1", AUTOMATIC, "1", AUTOMATIC),
+        ("on 1,2,3 isr 1,2 leader 1 adding 3", Some("1"), "1", None),
+        ("on 1,2,3 isr 1 leader 1 removing 1", AUTOMATIC, "1", None),
+    ] {
+        let image = with_min_isr(partition, stored, for_all);
+        for request in min_isr_resets() {
+            assert_eq!(min_isr_after(&image, &request).as_deref(), expected, "{partition}, {stored:?}, {for_all}");
+            assert_eq!(min_isr_after(&image, &AlterConfigs { chooses_min_isr: false, ..request }), None);
+        }
+    }
+}
+
+#[test]
+fn eligible_leaders_stay_when_a_chosen_min_isr_becomes_the_automatic_one() {
+    let image = with_min_isr("on 1,2,3 isr 1 leader 1 elr 2", Some("2"), "1");
+    for request in min_isr_resets() {
+        let image = committed(&image, &decide(&image, &request).unwrap());
+        assert_eq!(image.topic("t").unwrap().partitions[0].elr(), [BrokerId(2)]);
     }
 }
 

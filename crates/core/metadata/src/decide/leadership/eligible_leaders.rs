@@ -7,6 +7,8 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use config_types::automatic_min_isr;
+
 use super::partition_change::{MIN_IN_SYNC, PartitionRef, TopicReplicationDefaults, partitions};
 use crate::features::ELR_VERSION;
 use crate::records::{ConfigRecord, FeatureLevelRecord, PartitionChangeRecord, RegisterBrokerRecord};
@@ -107,7 +109,7 @@ pub(crate) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
         return Vec::new();
     }
     let changed = changes.iter().filter_map(|record| match record {
-        Record::Config(config) if &*config.name == MIN_IN_SYNC => config.resource(),
+        Record::Config(config) if &*config.name == MIN_IN_SYNC && !keeps_number(image, config) => config.resource(),
         _ => None,
     });
     let changed: HashSet<ConfigResource> = changed.collect();
@@ -123,6 +125,15 @@ pub(crate) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
                 || changed.contains(&ConfigResource::Topic(Arc::clone(&known.topic.name))))
     };
     partitions(image).filter(is_doubtful).map(|known| without_leaders(&known).into()).collect()
+}
+
+/// Returns whether `config` gives a topic the `min.insync.replicas` that it has already, as when a chosen 2 replaces
+/// the automatic one.
+fn keeps_number(image: &Image, config: &ConfigRecord) -> bool {
+    let Some(ConfigResource::Topic(name)) = config.resource() else { return false };
+    let before = image.topic(&name).and_then(|topic| topic.configs.value(MIN_IN_SYNC));
+    let (Some(before), Some(after)) = (before, config.value.as_deref()) else { return false };
+    automatic_min_isr::displayed(MIN_IN_SYNC, before) == automatic_min_isr::displayed(MIN_IN_SYNC, after)
 }
 
 #[cfg(test)]
