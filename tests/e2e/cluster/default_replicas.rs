@@ -12,6 +12,7 @@ use super::{cluster_of, ended, shown, until};
 use crate::cli::ottla;
 
 mod config_resets;
+mod restores;
 
 /// Waits until each partition of `topic` has `count` replicas, and none is moving.
 fn until_replicas(node: &Broker, topic: &str, count: usize) {

@@ -62,6 +62,9 @@ pub struct EarlierRun {
     pub read_by: Timestamp,
 }
 
+/// The number of replicas at which a topic stops growing (ADR 16).
+pub(crate) const GROWN_REPLICAS: i16 = 3;
+
 /// The copy of one topic, with its configs and the offsets of its groups.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TopicCopy {
@@ -76,6 +79,9 @@ pub struct TopicCopy {
     pub time: Timestamp,
     /// The number of replicas of each partition.
     pub replication_factor: i16,
+    /// `true` if nobody had chosen the number of replicas, and the topic was still to get more as brokers joined.
+    /// `None` if that is unknown, because the run or its broker was older than 0.42.0, or the broker was Kafka's.
+    pub is_growing: Option<bool>,
     /// The configs that were set for the topic.
     pub configs: BTreeMap<String, String>,
     /// The configs for retention and compaction that the topic inherited from the brokers' defaults.

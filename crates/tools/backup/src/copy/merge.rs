@@ -134,6 +134,7 @@ fn add_topic(
         name: topic.name,
         id: topic.id,
         replication_factor: topic.replication_factor,
+        is_growing: topic.is_growing,
         configs: topic.configs,
         defaults: topic.defaults,
     };

@@ -16,7 +16,7 @@ use crate::cut::configs::CopiedConfigs;
 use crate::cut::decisions::is_repartition;
 use crate::cut::{Cut, OFFSETS_TOPIC, TopicCut, stable_ends};
 use crate::error::BackupError;
-use crate::manifest::{ClusterState, GroupOffset, Manifest, MirrorCheckpoint};
+use crate::manifest::{ClusterState, GROWN_REPLICAS, GroupOffset, Manifest, MirrorCheckpoint};
 use crate::part::Part;
 
 /// The longest time for which a run waits for open transactions.
@@ -46,6 +46,8 @@ pub struct SourceTopic {
     pub name: String,
     pub id: TopicId,
     pub replication_factor: i16,
+    /// `true` if the topic gets more replicas as brokers join; `None` if the broker doesn't report that.
+    pub is_growing: Option<bool>,
     pub configs: BTreeMap<String, String>,
     pub defaults: BTreeMap<String, String>,
     /// The offsets of each partition that the run copies: from the log start offset to the end of the stable records.
@@ -164,10 +166,15 @@ impl SourceTopic {
         let CopiedConfigs { configs, defaults } = CopiedConfigs::of(described);
         // A partition has more replicas while it moves.
         let replicas = topic.partitions.iter().map(|partition| partition.replicas.len()).min();
+        let replication_factor = replicas.and_then(|count| i16::try_from(count).ok()).unwrap_or(1).max(1);
+        let is_growing =
+            if replication_factor < GROWN_REPLICAS { admin.is_topic_growing(&topic.name).await? } else { Some(false) };
+
         Ok(SourceTopic {
             name: topic.name.clone(),
             id: topic.id,
-            replication_factor: replicas.and_then(|count| i16::try_from(count).ok()).unwrap_or(1).max(1),
+            replication_factor,
+            is_growing,
             configs,
             defaults,
             bounds: Vec::new(),

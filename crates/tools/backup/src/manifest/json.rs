@@ -76,7 +76,7 @@ objects! {
     EarlierRun { run, time, read_by }
     TopicCopy {
         name, id, state, first_run, time, replication_factor, configs, defaults, partitions, offsets;
-        held, was_uncompacted, is_superseded, mirror
+        held, was_uncompacted, is_superseded, mirror, is_growing
     }
     MirrorCheckpoint { time, is_fresh }
     HeldOffsets { time, starts, latest }

@@ -31,6 +31,7 @@ pub fn manifest_with(run: u32, files: Vec<DataFile>) -> Manifest {
         first_run: 1,
         time: Timestamp(run.into()),
         replication_factor: 3,
+        is_growing: Some(false),
         configs: [("retention.ms".to_owned(), "10000".to_owned())].into(),
         defaults: [("cleanup.policy".to_owned(), "delete".to_owned())].into(),
         partitions: vec![PartitionCopy { end, files, ..PartitionCopy::default() }],

@@ -14,7 +14,8 @@ pub struct RestoreOptions {
     pub new_name: Option<String>,
     /// The parts to leave out.
     pub without: Vec<Part>,
-    /// The replication factor; `None` for the factor of the copied topic, limited to the number of brokers.
+    /// The replication factor; `None` for the factor of the copied topic, limited to the number of brokers. A topic
+    /// that was still growing then gets the cluster's default.
     pub replication_factor: Option<i16>,
     /// The configs that all restored topics get in place of their own; `None` for the default of the cluster.
     pub configs: Vec<(String, Option<String>)>,

@@ -11,7 +11,7 @@ use super::selection::ChosenCopy;
 use super::transactions::OpenTransactions;
 use crate::error::BackupError;
 use crate::lacks::Lack;
-use crate::manifest::TopicCopy;
+use crate::manifest::{GROWN_REPLICAS, TopicCopy};
 use crate::repository::Repository;
 
 /// A topic that a restore creates or continues.
@@ -25,6 +25,8 @@ pub struct PlannedTopic {
     pub restore_id: String,
     /// The number of replicas with which the topic begins.
     pub replicas: i16,
+    /// `true` if the topic keeps fewer than three replicas, although the copied one may have been growing.
+    pub may_lack_growth: bool,
     /// The id of the topic if an earlier attempt has created it.
     pub unfinished: Option<TopicId>,
     /// The number of records that are restored, and of the expired ones in the same files.
@@ -55,8 +57,18 @@ pub async fn plan(
     let (mut planned, mut existing) = (Vec::new(), Vec::new());
     for chosen in chosen {
         let mut target = new_topic(&chosen, options, brokers);
+        let may_lack_growth = may_lack_growth(&chosen, options, brokers);
         let ChosenCopy { copy, restore_id, cut_off, open, lacks, mut risks, skips_schema_ids, .. } = chosen;
         let unfinished = present.get(&target.name);
+        let mut replicas = target.replication_factor.expect("a planned topic begins with a number of replicas");
+        // Before the validation, because the cluster's rules for topics may refuse the copy's number of replicas.
+        if unfinished.is_none()
+            && options.replication_factor.is_none()
+            && let Some(default) = default_in_place_of_copied(admin, &target, &copy).await?
+        {
+            target.replication_factor = None;
+            replicas = default;
+        }
         let mut configs = match unfinished {
             Some(topic) => present_configs(admin, topic).await?,
             None => admin.validate_topic(&target).await?,
@@ -72,12 +84,7 @@ pub async fn plan(
                 }
             }
             target.replication_factor = topic.partitions.first().and_then(|one| one.replicas.len().try_into().ok());
-        }
-        let replicas = target.replication_factor.unwrap_or(1);
-        // Nobody has chosen the lower number, so the topic shall grow as brokers join.
-        let is_capped = options.replication_factor.is_none() && replicas < copy.replication_factor;
-        if is_capped && unfinished.is_none() && default_replicas(admin, &target).await? == Some(replicas) {
-            target.replication_factor = None;
+            replicas = target.replication_factor.unwrap_or(1);
         }
         keep_defaults(&mut target, &copy, &configs, options);
         configs.extend(target.configs.iter().cloned());
@@ -90,6 +97,7 @@ pub async fn plan(
             target,
             restore_id,
             replicas,
+            may_lack_growth,
             unfinished,
             records,
             bytes,
@@ -104,6 +112,34 @@ pub async fn plan(
     } else {
         Err(BackupError::TopicsExist(existing))
     }
+}
+
+/// Returns whether the topic for `chosen` gets the copy's few replicas for good, although nobody may have chosen them.
+fn may_lack_growth(chosen: &ChosenCopy, options: &RestoreOptions, brokers: i16) -> bool {
+    let copy = &chosen.copy;
+    // The topic of the schemas grows like the other internal topics, and so does a topic for which brokers are lacking.
+    let grows_anyway = chosen.has_schemas || brokers < copy.replication_factor;
+    let is_unknown = copy.is_growing.is_none() && options.replication_factor.is_none();
+    is_unknown && !grows_anyway && copy.replication_factor < GROWN_REPLICAS
+}
+
+/// Returns the cluster's default number of replicas if `target` shall get it, and so grow as brokers join. That is the
+/// case if nobody has chosen the number in `target`: the copied topic was still growing, or brokers are lacking.
+async fn default_in_place_of_copied(
+    admin: &Admin,
+    target: &NewTopic,
+    copy: &TopicCopy,
+) -> Result<Option<i16>, BackupError> {
+    let Some(planned) = target.replication_factor else { return Ok(None) };
+    let is_growing = copy.is_growing == Some(true);
+    let is_capped = planned < copy.replication_factor;
+    if !is_growing && !is_capped {
+        return Ok(None);
+    }
+
+    // A default that an operator has set must not cost the topic replicas.
+    let default = default_replicas(admin, target).await?;
+    Ok(default.filter(|default| *default == planned || (is_growing && *default > planned)))
 }
 
 /// Returns the number of replicas that the cluster would choose for `topic`; `None` if its default doesn't fit.

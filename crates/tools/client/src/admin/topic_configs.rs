@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use metadata::topic_growth::GROWING_KEY;
 use wire::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
 };
@@ -128,6 +129,28 @@ impl Admin {
             }
         }
         Ok(defaults)
+    }
+
+    /// Returns whether `topic` gets more replicas as brokers join, because nobody has chosen their number. Returns
+    /// `None` if the broker doesn't report that: it is one of Apache Kafka, or of Ottla before 0.42.0.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn is_topic_growing(&self, topic: &str) -> Result<Option<bool>, RequestError> {
+        let keys = [GROWING_KEY];
+        let resource = DescribeConfigsResource {
+            resource_type: TOPIC,
+            resource_name: topic,
+            configuration_keys: Some(keys.as_slice().into()),
+        };
+        let request = DescribeConfigsRequest { resources: vec![resource].into(), ..Default::default() };
+        let frame = self.client.call_any(&request).await?;
+        let response = frame.read::<DescribeConfigsResponse<'_>>()?;
+
+        let Some(result) = response.results.iter().next() else { return Ok(None) };
+        Refusal::check_with(result.error_code, result.error_message, || format!("topic `{topic}`"))?;
+        let flag = result.configs.iter().find(|config| config.name == GROWING_KEY);
+        Ok(flag.and_then(|flag| flag.value?.parse().ok()))
     }
 
     /// Returns the configs of one broker; none if the broker refuses or doesn't respond.

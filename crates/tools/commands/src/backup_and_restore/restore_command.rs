@@ -47,7 +47,7 @@ pub struct RestoreArgs {
     /// Parts to leave out, separated by commas
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = part_parser())]
     without: Vec<Part>,
-    /// Number of replicas of each partition [default: as before, but at most one on each broker]
+    /// Number of replicas of each partition [default: as before, at most one on each broker; a growing topic gets more]
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Set a config of all restored topics, by Kafka's key

@@ -110,6 +110,7 @@ pub fn of_plan(plan: &RestorePlan) -> Vec<String> {
             warnings.push(format!("`{name}` gets a replication factor of {replicas}, not {}", copy.replication_factor));
         }
     }
+    warnings.extend(of_unknown_growth(&plan.topics));
     warnings.extend(of_lacks(&plan.lacks));
     let schemas = |name| {
         format!(
@@ -125,6 +126,20 @@ pub fn of_plan(plan: &RestorePlan) -> Vec<String> {
     let unfinished = |name| format!("`{name}` belongs to another restore that is unfinished, and serves no clients");
     warnings.extend(plan.other_unfinished.iter().map(unfinished));
     warnings
+}
+
+/// Returns one sentence for all `topics` that keep fewer than three replicas, although they may have been growing.
+fn of_unknown_growth(topics: &[PlannedTopic]) -> Option<String> {
+    let concerned = topics.iter().filter(|topic| topic.may_lack_growth);
+    let names: Vec<String> = concerned.map(|topic| format!("`{}`", topic.target.name)).collect();
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "the backup doesn't say whether somebody chose fewer than three replicas for {}, so none are added as brokers \
+         join; with three brokers, use --replication-factor 3, or run `ottla topic replicas 3 TOPIC` afterwards",
+        some_of(&names)
+    ))
 }
 
 fn of_rewind(rewind: &Rewind) -> Option<String> {
