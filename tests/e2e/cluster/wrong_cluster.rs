@@ -1,6 +1,5 @@
 //! Tests of a node that has bootstrapped a cluster at an address that the nodes of another cluster call.
 
-use std::net::TcpListener;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
@@ -12,9 +11,9 @@ use kafka_protocol::messages::{CreateTopicsRequest, MetadataRequest};
 use rustix::process::Signal;
 
 use super::status::http;
-use super::{cluster_of, shown};
+use super::{cluster_of, until};
 use crate::cli::ottla;
-use crate::operations::http::get;
+use crate::operations::http::{get, scrape};
 use crate::replication::Nodes;
 
 /// A node that never gets ready, and ends with the test.
@@ -80,34 +79,36 @@ fn a_node_that_has_bootstrapped_a_cluster_holds_each_kind_of_write_for_half_a_se
         ("CreateTopics", |connection| drop(connection.call(7, &CreateTopicsRequest::default()))),
     ];
     for (name, write) in writes {
-        let before_start = Instant::now();
         let node = Broker::own(&[]);
         write(&mut Connection::open(&node));
-        let elapsed = before_start.elapsed();
+        // The node writes this file shortly before it opens its logs, so the time of a slow start doesn't count.
+        let bootstrapped = node.data_dir().join("meta.properties").metadata().unwrap().modified().unwrap();
+        let elapsed = bootstrapped.elapsed().unwrap();
         assert!(elapsed >= Duration::from_millis(500), "{name} got its response after {elapsed:?}");
     }
 }
 
 #[test]
-fn a_member_that_is_gone_is_called_four_times_a_second() {
+fn the_old_nodes_call_a_node_with_a_new_disk_four_times_a_second() {
     /// The number of calls after which the pauses between them grow no more.
-    const FIRST_CALLS: usize = 12;
+    const FIRST_CALLS: f64 = 10.0;
     const WINDOW: Duration = Duration::from_secs(2);
 
-    let mut nodes = cluster_of(3);
-    output_of(&mut ottla(&nodes[0], &["cluster", "wait", "3"]), b"");
-    // An election would make the other nodes call for another reason.
-    let active = &shown(&nodes[0], &["cluster"])["controller"];
-    let gone = if *active == 3 { &mut nodes[1] } else { &mut nodes[2] };
-    gone.kill();
-    let listener = TcpListener::bind(gone.bootstrap()).unwrap();
+    let mut nodes = Nodes::start_with(3, &["--metrics", "127.0.0.1:0"]);
+    nodes.node_mut(1).kill();
+    // During an election the nodes call each other for another reason.
+    until(nodes.node(2), &["cluster"], |cluster| cluster["controller"] == 2 || cluster["controller"] == 3);
+    std::fs::remove_dir_all(nodes.node(1).data_dir()).unwrap();
+    nodes.node_mut(1).start_again_there();
 
-    // A thread of its own closes each connection at once, because a caller waits for that before it calls again.
-    let (report, reports) = std::sync::mpsc::sync_channel(1024);
-    std::thread::spawn(move || while listener.accept().is_ok() && report.send(Instant::now()).is_ok() {});
-    let mut calls = Vec::new();
+    let endpoint = http(nodes.node(1));
+    let mut earlier: Vec<(Instant, f64)> = Vec::new();
     testkit::wait_until("8 calls arrive within 2 s", || {
-        calls.extend(reports.try_iter());
-        calls.iter().skip(FIRST_CALLS).filter(|call| call.elapsed() < WINDOW).count() >= 8
+        let asked = Instant::now();
+        let calls = scrape(&endpoint).value("ottla_requests_total", &[("api", "NodeState")]).unwrap_or_default();
+        if calls >= FIRST_CALLS {
+            earlier.push((asked, calls));
+        }
+        earlier.iter().any(|(then, calls_then)| then.elapsed() <= WINDOW && calls - calls_then >= 8.0)
     });
 }
