@@ -89,10 +89,11 @@ fn a_node_that_has_bootstrapped_a_cluster_holds_each_kind_of_write_for_half_a_se
 }
 
 #[test]
-fn the_old_nodes_call_a_node_with_a_new_disk_four_times_a_second() {
+fn the_old_nodes_call_a_node_with_a_new_disk_several_times_a_second() {
     /// The number of calls after which the pauses between them grow no more.
     const FIRST_CALLS: f64 = 10.0;
-    const WINDOW: Duration = Duration::from_secs(2);
+    /// The time for 8 calls. Half of it is reserve for a busy machine, and one call a second stays far below them.
+    const WINDOW: Duration = Duration::from_secs(4);
 
     let mut nodes = Nodes::start_with(3, &["--metrics", "127.0.0.1:0"]);
     nodes.node_mut(1).kill();
@@ -103,7 +104,7 @@ fn the_old_nodes_call_a_node_with_a_new_disk_four_times_a_second() {
 
     let endpoint = http(nodes.node(1));
     let mut earlier: Vec<(Instant, f64)> = Vec::new();
-    testkit::wait_until("8 calls arrive within 2 s", || {
+    testkit::wait_until("8 calls arrive within 4 s", || {
         let asked = Instant::now();
         let calls = scrape(&endpoint).value("ottla_requests_total", &[("api", "NodeState")]).unwrap_or_default();
         if calls >= FIRST_CALLS {

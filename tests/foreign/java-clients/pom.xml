@@ -28,6 +28,12 @@
       <artifactId>kafka-clients</artifactId>
       <version>${kafka.version}</version>
     </dependency>
+    <!-- The client needs it for OAUTHBEARER, and doesn't bring it. -->
+    <dependency>
+      <groupId>org.bitbucket.b_c</groupId>
+      <artifactId>jose4j</artifactId>
+      <version>0.9.7</version>
+    </dependency>
     <!-- Without the store on disk, whose libraries for all systems are large. -->
     <dependency>
       <groupId>org.apache.kafka</groupId>

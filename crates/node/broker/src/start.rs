@@ -199,9 +199,6 @@ fn start_once(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let bound = BoundNode { disk, config, placement: &placement, directories, addresses: &addresses };
     let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, lifecycle } =
         prepare(bound, &observed, options)?;
-    if may_replace_member(&node.config, &placement, options) {
-        node.cluster.peers.first_write_hold().begin();
-    }
     api::topic_creation::create_wanted_topics(&node);
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
@@ -498,6 +495,9 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
     let cluster = cluster_of(&config, &started, (cluster, directory), (addresses, placement), &published)?;
+    if may_replace_member(&config, placement, options) {
+        cluster.peers.first_write_hold().begin();
+    }
     let partitions = Partitions {
         published,
         log_dirs: started.log_dirs,
