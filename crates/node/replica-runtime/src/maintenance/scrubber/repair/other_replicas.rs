@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use metadata::Image;
+use metadata::features::OTTLA_FEATURE;
 use record::{BrokerId, Offset, ReplicatedBatches};
 use replica::Health;
 use storage::{DamagedSegment, RepairSource};
