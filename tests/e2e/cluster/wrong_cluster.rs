@@ -73,7 +73,9 @@ fn a_node_that_is_left_over_from_an_earlier_cluster_stops_none_that_is_in_use() 
 /// The response may have an error: only its time matters, because the old nodes call within that time.
 #[test]
 fn a_node_that_has_bootstrapped_a_cluster_holds_each_kind_of_write_for_half_a_second() {
-    let writes: [(&str, fn(&mut Connection)); 3] = [
+    type Write = fn(&mut Connection);
+
+    let writes: [(&str, Write); 3] = [
         ("Produce", |connection| drop(connection.call(9, &produce_request("orders", 0, Vec::new())))),
         ("OffsetCommit", |connection| drop(connection.call(8, &commit_request("billing", "orders", 0, 0)))),
         ("CreateTopics", |connection| drop(connection.call(7, &CreateTopicsRequest::default()))),

@@ -13,7 +13,7 @@ pub enum ControllerCommand {
     /// Has the controller carry out a request, and sends the answer.
     Request {
         /// The request to the active controller.
-        request: Request,
+        request: Box<Request>,
         /// The principal that has sent the request; `None` for a request of a node.
         user: Option<String>,
         /// The end of the metadata log as another node has seen it before it sent the request; `None` if unknown.
@@ -47,7 +47,7 @@ pub enum ControllerCommand {
 impl ControllerCommand {
     /// Returns the order for a request of the user for which the present task works.
     pub(super) fn request(request: Request, answered: ControllerReply) -> ControllerCommand {
-        ControllerCommand::Request { request, user: present_user(), seen: seen_offset(), answered }
+        ControllerCommand::Request { request: Box::new(request), user: present_user(), seen: seen_offset(), answered }
     }
 }
 

@@ -289,7 +289,9 @@ impl ControllerLoop {
     fn take(&mut self, order: ControllerCommand) -> ControlFlow<()> {
         let now = self.driver.now();
         match order {
-            ControllerCommand::Request { request, user, seen, answered } => self.request(request, user, seen, answered),
+            ControllerCommand::Request { request, user, seen, answered } => {
+                self.request(*request, user, seen, answered)
+            }
             ControllerCommand::AllocateProducerIds { answered } => {
                 let intent = self.producer_ids_intent();
                 self.request(Request::Change(intent), None, None, answered);
