@@ -92,7 +92,7 @@ pub fn await_coordinators(connection: &mut Connection, topic: Uuid) {
         frame.read::<ShareGroupDescribeResponse<'_>>().groups.to_vec()[0].error_code == ErrorCode::GROUP_ID_NOT_FOUND
     });
     let topics = one(summary::ReadStateSummaryData { topic_id: topic, partitions: one(Default::default()) });
-    let read = summary::ReadShareGroupStateSummaryRequest { group_id: "any", topics };
+    let read = summary::ReadShareGroupStateSummaryRequest { group_id: "any", topics, ..Default::default() };
     testkit::wait_until("the share coordinator is loaded", || {
         let frame = call(connection, 1, &read);
         let results = frame.read::<summary::ReadShareGroupStateSummaryResponse<'_>>().results.to_vec();

@@ -60,7 +60,7 @@ pub fn requests(talk: &mut Conversation) {
 
 fn initialize(talk: &mut Conversation, what: &str, key: Key, state_epoch: i32, start_offset: i64) {
     let (group_id, topic_id, partition) = key;
-    let partitions = one(initialize::PartitionData { partition, state_epoch, start_offset });
+    let partitions = one(initialize::PartitionData { partition, state_epoch, start_offset, ..Default::default() });
     let topics = one(initialize::InitializeStateData { topic_id, partitions });
     let request = initialize::InitializeShareGroupStateRequest { group_id, topics };
     talk.ask(&format!("initialize: {what}"), 0..=0, &request, |frame| {
@@ -97,14 +97,15 @@ fn read_both(talk: &mut Conversation, what: &str, (group_id, topic_id, partition
     talk.ask(&format!("read: {what}"), 0..=0, &request, |frame| frame.text::<read::ReadShareGroupStateResponse<'_>>());
     let partitions = one(summary::PartitionData { partition, leader_epoch });
     let topics = one(summary::ReadStateSummaryData { topic_id, partitions });
-    let request = summary::ReadShareGroupStateSummaryRequest { group_id, topics };
+    let request = summary::ReadShareGroupStateSummaryRequest { group_id, topics, ..Default::default() };
     talk.ask(&format!("summary: {what}"), 0..=1, &request, |frame| {
         frame.text::<summary::ReadShareGroupStateSummaryResponse<'_>>()
     });
 }
 
 fn delete(talk: &mut Conversation, what: &str, (group_id, topic_id, partition): Key) {
-    let topics = one(delete::DeleteStateData { topic_id, partitions: one(delete::PartitionData { partition }) });
+    let partitions = one(delete::PartitionData { partition, ..Default::default() });
+    let topics = one(delete::DeleteStateData { topic_id, partitions });
     let request = delete::DeleteShareGroupStateRequest { group_id, topics };
     talk.ask(&format!("delete: {what}"), 0..=0, &request, |frame| {
         frame.text::<delete::DeleteShareGroupStateResponse<'_>>()
