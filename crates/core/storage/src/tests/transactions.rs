@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use host::SimDisk;
 use host::sim::PowerLossOutcome;
 use proptest::prelude::*;
-use record::{ProducerEpoch, ProducerId, ReplicatedBatches, Timestamp, TransactionMarker, TransactionResult};
+use record::{Offset, ProducerEpoch, ProducerId, ReplicatedBatches, Timestamp, TransactionMarker, TransactionResult};
 
 use super::support::*;
 use crate::producers::SequenceError;
@@ -188,7 +188,7 @@ fn a_truncation_opens_transactions_again() {
     let before = model.expected();
     log.end_transaction(&end(2, TransactionResult::Abort), EPOCH, NOW).unwrap();
     assert_eq!(committed(&log.reader()), (vec![], 5));
-    log.truncate_to(record::Offset(4)).unwrap();
+    log.truncate_to(Offset(4)).unwrap();
     assert_eq!(committed(&log.reader()), before);
     log.end_transaction(&end(2, TransactionResult::Commit), EPOCH, NOW).unwrap();
     assert_eq!(committed(&log.reader()), (vec![1, 3], 5));
