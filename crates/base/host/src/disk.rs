@@ -245,7 +245,7 @@ impl Disk {
     /// each file.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
         if !self.sync_filesystem_reports_errors() {
-            return Err(io::Error::new(io::ErrorKind::Unsupported, "syncfs reports no errors before Linux 5.8"));
+            return Err(io::Error::new(io::ErrorKind::Unsupported, "syncfs hides errors before Linux 5.17"));
         }
         if !self.sync_filesystem_is_complete(path)? {
             return Err(io::Error::new(io::ErrorKind::Unsupported, "syncfs is not known to work on this filesystem"));
@@ -258,7 +258,7 @@ impl Disk {
         Ok(Filesystem(opened, self.2.clone()))
     }
 
-    /// Returns whether [`Filesystem::sync`] reports every write-back error, as Linux does since 5.8.
+    /// Returns whether [`Filesystem::sync`] reports every error, as Linux does since 5.17.
     pub fn sync_filesystem_reports_errors(&self) -> bool {
         match &self.0 {
             DiskBackend::Real => os_filesystem::sync_filesystem_reports_errors(),

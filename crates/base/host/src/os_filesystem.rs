@@ -210,16 +210,19 @@ pub(crate) fn sync_filesystem(OpenDir(dir): &OpenDir) -> io::Result<()> {
     Ok(rustix::io::retry_on_intr(|| rustix::fs::syncfs(dir))?)
 }
 
-/// Returns whether a sync of the filesystem reports every write-back error. Asks the system only once.
+/// Returns whether a sync of the filesystem reports every error. Asks the system only once.
+///
+/// Linux reports failed writes of data from 5.8 on, but a failed commit of the filesystem's journal only from 5.17.
 pub(crate) fn sync_filesystem_reports_errors() -> bool {
     static TELLS: OnceLock<bool> = OnceLock::new();
-    *TELLS
-        .get_or_init(|| fs::read_to_string("/proc/sys/kernel/osrelease").is_ok_and(|release| is_at_least_5_8(&release)))
+    *TELLS.get_or_init(|| {
+        fs::read_to_string("/proc/sys/kernel/osrelease").is_ok_and(|release| is_at_least_5_17(&release))
+    })
 }
 
-fn is_at_least_5_8(release: &str) -> bool {
+fn is_at_least_5_17(release: &str) -> bool {
     let mut numbers = release.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse::<u32>().unwrap_or(0));
-    (numbers.next(), numbers.next()) >= (Some(5), Some(8))
+    (numbers.next(), numbers.next()) >= (Some(5), Some(17))
 }
 
 /// Returns whether `syncfs` is known to do for each file of the filesystem of `path` what `fsync` does.
@@ -300,7 +303,7 @@ mod tests {
 
     #[test]
     fn releases_are_compared_by_number() {
-        let table = ["4.18.0-553.el8", "5.4.0-216-generic", "5.8.0", "5.10.0-35-amd64", "6.1.0", "", "odd"];
-        assert_eq!(table.map(is_at_least_5_8), [false, false, true, true, true, false, false]);
+        let table = ["4.18.0-553.el8", "5.4.0-216-generic", "5.8.0", "5.17.0-1-amd64", "6.1.0", "", "odd"];
+        assert_eq!(table.map(is_at_least_5_17), [false, false, false, true, true, false, false]);
     }
 }

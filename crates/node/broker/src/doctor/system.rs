@@ -72,7 +72,7 @@ fn kernel() -> DoctorFinding {
     let release = release.trim();
     let disk = host::Disk::real();
     if !disk.sync_filesystem_reports_errors() {
-        let text = format!("Linux {release}: syncfs reports no errors before Linux 5.8");
+        let text = format!("Linux {release}: syncfs hides errors before Linux 5.17");
         return DoctorFinding::warn(
             "kernel",
             text,
