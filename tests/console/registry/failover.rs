@@ -86,7 +86,8 @@ fn ask_deposed_leader(site: &Site, nodes: &[Http]) {
 /// Sends a GET request to the registry of one node, without the retries of the client library.
 fn send(connection: &mut Connection, target: &str) {
     let mut frame = Vec::new();
-    wire::encode_request(&mut frame, 1, None, 0, &SchemaRegistryRequest { method: "GET", target, body: b"" });
+    let request = SchemaRegistryRequest { method: "GET", target, ..Default::default() };
+    wire::encode_request(&mut frame, 1, None, 0, &request);
     connection.send(&frame).unwrap();
 }
 

@@ -4,8 +4,9 @@ mod relays;
 
 use harness::batch::{self, Identity, Record};
 use harness::calls::topic_name;
-use harness::connection::{Connection, error_name};
+use harness::connection::{Connection, error_name, framed};
 use harness::signal;
+use harness::tools::output_of;
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest, MetadataRequest};
@@ -14,8 +15,9 @@ use rustix::process::Signal;
 use wire::ApiKey;
 use wire::messages::report_stall::ReportStallRequest;
 
-use self::relays::Relays;
+use self::relays::{HeldRequest, Relays};
 use super::Nodes;
+use crate::cli::ottla;
 use crate::cluster::ended;
 use crate::transactions::writer::{Writer, coordinator_of};
 
@@ -159,6 +161,52 @@ fn late_requests_of_a_dead_broker_for_its_clients_change_nothing() {
                 .contains("987654321")
         );
     }
+}
+
+#[test]
+fn a_broker_does_not_repeat_the_request_of_a_client_that_has_left() {
+    let (relays, nodes) = Relays::with_nodes(&[]);
+    let mut controller = Connection::open(nodes.node(CONTROLLER));
+    controller.create_topic_on("orders", &[CONTROLLER], &[]);
+    relays.hold_all(ApiKey::ENVELOPE, 2);
+    let mut leaving = Connection::open(nodes.node(2));
+    let request = DeleteTopicsRequest::default().with_topic_names(vec![topic_name("orders")]).with_timeout_ms(30_000);
+    leaving.send(&framed(5, 1, &request)).unwrap();
+    relays.held(ApiKey::ENVELOPE);
+    leaving.finish_sending();
+
+    delete_topic(&mut controller, "orders");
+    controller.create_topic_on("orders", &[CONTROLLER], &[]);
+    relays.pass(ApiKey::ENVELOPE);
+    assert_eq!(leaving.frame(), None, "the broker has sent the request again");
+    assert_eq!(controller.topics(), ["orders"]);
+}
+
+#[test]
+fn late_changes_of_the_schema_registry_undo_no_later_ones() {
+    let (relays, nodes) = Relays::with_nodes(&[]);
+    // Clients reach node 2 only through its relay.
+    Connection::open(nodes.node(2)).create_topic_on("_schemas", &[2, 3], &[("cleanup.policy", "compact")]);
+    let schema = |args: &[&str], input: &str| {
+        let output = output_of(ottla(nodes.node(CONTROLLER), &["schema"]).args(args), input.as_bytes());
+        String::from_utf8(output).unwrap()
+    };
+    let register = || schema(&["register", "orders-value", "-"], r#""string""#);
+    let deliver = |late: Vec<HeldRequest>| {
+        assert!(!late.is_empty(), "no request has passed a relay");
+        late.into_iter().for_each(HeldRequest::deliver);
+    };
+
+    register();
+    let registration = relays.take_registry_requests();
+    schema(&["delete", "orders-value", "--yes"], "");
+    let deletion = relays.take_registry_requests();
+    deliver(registration);
+    assert!(!schema(&["list"], "").contains("orders-value"), "the deleted subject is back");
+
+    register();
+    deliver(deletion);
+    assert!(schema(&["list"], "").contains("orders-value"), "the new subject is deleted");
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod joining;
 pub(crate) mod loop_context;
 mod send_responses;
 mod transfer;
+pub(crate) mod waiting_client;
 
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -35,6 +36,7 @@ use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoop
 use crate::connection::loop_context::EventLoopContext;
 use crate::connection::send_responses::poll_send_outbox;
 use crate::connection::transfer::{MovingConnection, Placement};
+use crate::connection::waiting_client::polling_for_client;
 use crate::frames::{BadFrameSize, Frames, UnhandledRequestBytes, split};
 use crate::memory::budget::{MemoryBudgetCharge, MemoryPurpose};
 use crate::memory::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
@@ -600,17 +602,18 @@ impl<'r, S: Service> Connection<'r, S> {
         mut response: PendingResponse,
     ) -> Result<DeferredResponse, ConnectionEndReason> {
         self.registration.start_phase(ConnectionPhase::Waiting);
-        let response = poll_fn(|cx| match response.as_mut().poll(cx) {
-            Poll::Ready(response) => Poll::Ready(Some(response)),
-            Poll::Pending => {
-                // A fetch may wait long. A reset of the connection drops it at once, with its waiters.
-                let gone = self.socket.poll_gone(cx).map(|()| None);
-                // From now on a close of the peer goes unnoticed, so a deadline has to end the wait.
-                if self.socket.has_peer_finished_sending() {
-                    self.registration.stay_in_phase(ConnectionPhase::WaitingForFinishedPeer);
-                }
-                gone
+        let response = poll_fn(|cx| {
+            let has_left = self.socket.has_peer_finished_sending();
+            if let Poll::Ready(response) = polling_for_client(has_left, || response.as_mut().poll(cx)) {
+                return Poll::Ready(Some(response));
             }
+            // A fetch may wait long. A reset of the connection drops it at once, with its waiters.
+            let gone = self.socket.poll_gone(cx).map(|()| None);
+            // From now on a close of the peer goes unnoticed, so a deadline has to end the wait.
+            if self.socket.has_peer_finished_sending() {
+                self.registration.stay_in_phase(ConnectionPhase::WaitingForFinishedPeer);
+            }
+            gone
         });
         response.await.ok_or_else(closed_by_peer)
     }

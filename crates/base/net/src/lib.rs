@@ -65,6 +65,7 @@ pub use admission::connection_limits::{ConnectionLimits, ListenerLimits};
 pub use blocking_pool::{BLOCKING_CALLS_MAX, BlockingPool, BlockingWorkFailed};
 pub use close_reason::CloseReason;
 pub use config::Config;
+pub use connection::waiting_client::has_client_left;
 pub use frames::Frames;
 pub use lanes::Lane;
 pub use listener::{Listener, bind, is_listening};

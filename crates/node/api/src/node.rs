@@ -13,7 +13,7 @@ use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
 use metadata::records::KeptTopicRecord;
 use metadata::{Configs, Image};
 use metrics::Metrics;
-use record::Uuid;
+use record::{Offset, Uuid};
 use replica_runtime::Partitions;
 use replica_runtime::partition::Partition;
 use replica_runtime::view::View;
@@ -146,6 +146,9 @@ pub trait SchemaRegistry: Send + Sync {
 
     /// Stores the highest schema id that this node knows of in the cluster metadata, if that is possible now.
     fn reserve_known_ids<'r>(&'r self, node: &'r Node) -> Pin<Box<dyn Future<Output = ()> + Send + 'r>>;
+
+    /// Returns the high watermark of the registry's topic; `None` unless this node leads it.
+    fn committed_end(&self) -> Option<Offset>;
 
     /// Returns the figures for the metrics; `None` unless this node leads the registry's topic and has read it.
     fn figures(&self) -> Option<RegistryFigures>;

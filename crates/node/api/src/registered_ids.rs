@@ -30,7 +30,8 @@ pub async fn subjects_of(node: &Arc<Node>, id: SchemaId) -> Result<Vec<String>, 
         let topic = view.image().topic(&node.config.registry.topic);
         match topic.and_then(|topic| topic.partition(PartitionIndex(0))?.leader) {
             Some(leader) if leader != node.config.node_id => {
-                let request = SchemaRegistryRequest { method: SUBJECTS_METHOD, target: &id.to_string(), body: &[] };
+                let target = &id.to_string();
+                let request = SchemaRegistryRequest { method: SUBJECTS_METHOD, target, ..Default::default() };
                 let frame = node.coordinators.background.connections().call_unlisted(leader, &request).await;
                 let response = frame.as_ref().and_then(|frame| frame.read::<SchemaRegistryResponse<'_>>().ok());
                 let response = response.ok_or(ErrorCode::NETWORK_EXCEPTION)?;
@@ -69,7 +70,7 @@ async fn list(node: &Arc<Node>, target: &str) -> Result<Vec<Value>, KafkaError> 
     if !node.config.registry.is_enabled {
         return Err(KafkaError::new(ErrorCode::UNSUPPORTED_VERSION, "the schema registry is switched off"));
     }
-    let request = SchemaRegistryRequest { method: "GET", target, body: &[] };
+    let request = SchemaRegistryRequest { method: "GET", target, ..Default::default() };
     let (status, body) = match Arc::clone(&node.registry).serve(node, &request, ClientAuthorization::default()) {
         RegistryReply::Now(result) => result?,
         RegistryReply::Later(result) => result.await?,

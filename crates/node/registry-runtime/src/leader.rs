@@ -21,6 +21,7 @@ use tokio::time::timeout;
 use wire::{ErrorCode, KafkaError};
 
 use crate::errors::{not_leader, stopping, unavailable, unfit_change};
+use crate::late_changes::SubjectChanges;
 use crate::own_ids::OwnIds;
 use crate::replay::ReplayedLog;
 use crate::threads::Threads;
@@ -44,6 +45,7 @@ pub struct Leader {
     clock: Clock,
     /// The lock that a change holds from its last decision until its records are applied.
     turn: AsyncMutex<OwnIds>,
+    changes: Mutex<SubjectChanges>,
     gate: Arc<RwLock<()>>,
     state: RwLock<ReplayedLog>,
     /// A copy of the end of `state`, which needs no lock.
@@ -82,6 +84,7 @@ impl Leader {
     pub fn new(partition: Arc<Partition>, threads: Threads, clock: Clock) -> Leader {
         Leader {
             tenure: partition.tenure(),
+            changes: Mutex::new(SubjectChanges::new(partition.reader().end().offset)),
             partition,
             threads,
             clock,
@@ -199,6 +202,7 @@ impl Leader {
             if verdict.records.is_empty() {
                 return Ok(Stored::Nothing(verdict));
             }
+            self.changes.lock().check(client)?;
             if !self.claim_id(verdict.new_id, &mut own_ids, &reserve).await? {
                 continue;
             }
@@ -325,6 +329,7 @@ impl Leader {
             Ok(Some(point)) => {
                 // Here, because the change also takes effect if its client leaves before the commit.
                 client.report_change();
+                self.changes.lock().note(client, verdict.based_on);
                 Ok(Appended::Until(point, verdict.response))
             }
             Ok(None) => Ok(Appended::Outdated),

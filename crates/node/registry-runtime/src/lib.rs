@@ -14,6 +14,7 @@
 //! after the topic has lost its records.
 
 mod errors;
+mod late_changes;
 mod leader;
 mod other_registry;
 mod own_ids;

@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use api::node::{Node, RegistryFigures, RegistryReply, SchemaRegistry};
+use record::Offset;
 use registry::{Request, RequestKind, Response};
 use security::authorization::ClientAuthorization;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -54,6 +55,10 @@ impl SchemaRegistry for RegistryRuntime {
         Box::pin(self.backfill.run(node, &self.tenures))
     }
 
+    fn committed_end(&self) -> Option<Offset> {
+        Some(self.tenures.current()?.partition().high_watermark().offset)
+    }
+
     fn figures(&self) -> Option<RegistryFigures> {
         self.tenures.current()?.figures()
     }
@@ -70,10 +75,11 @@ impl RegistryRuntime {
         request: &SchemaRegistryRequest<'_>,
         authorization: ClientAuthorization,
     ) -> Result<RegistryReply, KafkaError> {
-        let SchemaRegistryRequest { method, target, body } = *request;
+        let SchemaRegistryRequest { method, target, body, seen_offset } = *request;
+        let seen = (seen_offset >= 0).then_some(Offset(seen_offset));
         let leader = self.tenures.leader(node)?;
         let client = match without_panic(|| Request::parse(method, target, body)) {
-            Ok(Ok(request)) => ClientRequest { request, authorization },
+            Ok(Ok(request)) => ClientRequest { request, authorization, seen },
             Ok(Err(refusal)) | Err(refusal) => return Ok(RegistryReply::Now(Ok(parts_of(refusal)))),
         };
         if let Some(leader) = leader.filter(|_| client.request.kind() == RequestKind::Lookup && !client.shows_mode())

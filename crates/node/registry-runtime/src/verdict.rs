@@ -27,6 +27,8 @@ pub struct ClientRequest {
     pub request: Request,
     /// The authorization of the client that has sent the request.
     pub authorization: ClientAuthorization,
+    /// An offset that the topic had reached when the client last wanted the change; `None` if the client names none.
+    pub seen: Option<Offset>,
 }
 
 /// The decision on a request. It has no effect yet.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use net::outgoing::{Connection, ResponseFrame};
 use tokio::time::{Instant, sleep, timeout};
 use wire::messages::schema_registry::{SchemaRegistryRequest, SchemaRegistryResponse};
 use wire::{ApiKey, ErrorCode};
@@ -76,7 +77,7 @@ impl Client {
         target: &str,
         body: &[u8],
     ) -> Result<RegistryResponse, RequestError> {
-        self.call_registry(SchemaRegistryRequest { method, target, body }).await
+        self.call_registry(SchemaRegistryRequest { method, target, body, seen_offset: 0 }).await
     }
 
     fn call_registry<'a>(
@@ -150,7 +151,7 @@ impl Client {
                 self.check_own_api(address, ApiKey::SCHEMA_REGISTRY, SUBJECT).await.map_err(FailedAttempt::unsent)?;
             }
             let connection = self.connection(address, purpose_of(request)).await.map_err(FailedAttempt::unsent)?;
-            let frame = connection.call_unlisted(request).await.map_err(FailedAttempt::unanswered)?;
+            let frame = call_unless_late(&connection, request).await.map_err(FailedAttempt::unanswered)?;
             let response = frame.read::<SchemaRegistryResponse<'_>>().map_err(FailedAttempt::unanswered)?;
             let SchemaRegistryResponse { error_code, error_message, leader_host, leader_port: port, .. } = response;
             match Refusal::check_with(error_code, error_message, || SUBJECT.to_owned()) {
@@ -167,7 +168,7 @@ impl Client {
     /// Waits until other brokers say that the one at `silent` leads no longer, and returns the new leader. A machine
     /// that has lost its power closes no connection, and a request to it would take the whole request timeout.
     async fn successor_of(&self, silent: &Address) -> Address {
-        let probe = SchemaRegistryRequest { method: "GET", target: "/schemas/types", body: &[] };
+        let probe = SchemaRegistryRequest { method: "GET", target: "/schemas/types", ..Default::default() };
         loop {
             sleep(SILENCE_MAX).await;
             for other in self.broker_addresses() {
@@ -184,6 +185,20 @@ impl Client {
             }
         }
     }
+}
+
+/// Sends `request`. If the registry can't rule out that it comes late, sends it once more with the offset that the
+/// registry has told (ADR 57).
+async fn call_unless_late(
+    connection: &Connection,
+    request: &SchemaRegistryRequest<'_>,
+) -> Result<ResponseFrame, CallError> {
+    let frame = connection.call_unlisted(request).await?;
+    let SchemaRegistryResponse { error_code, committed_end, .. } = frame.read()?;
+    if error_code != ErrorCode::OFFSET_NOT_AVAILABLE {
+        return Ok(frame);
+    }
+    connection.call_unlisted(&SchemaRegistryRequest { seen_offset: committed_end, ..*request }).await
 }
 
 /// Returns the connection for `request`. A broker responds in order, and only lookups of one item never take long.
@@ -213,6 +228,7 @@ fn has_changed_nothing(code: ErrorCode) -> bool {
         ErrorCode::NOT_LEADER_OR_FOLLOWER
             | ErrorCode::LEADER_NOT_AVAILABLE
             | ErrorCode::NOT_ENOUGH_REPLICAS
+            | ErrorCode::OFFSET_NOT_AVAILABLE
             | ErrorCode::THROTTLING_QUOTA_EXCEEDED
     )
 }
@@ -235,7 +251,8 @@ mod tests {
             ("POST", "/subjects/a/versions", SchemaChanges),
             ("DELETE", "/subjects/a/versions/1", SchemaChanges),
         ] {
-            assert_eq!(purpose_of(&SchemaRegistryRequest { method, target, body: &[] }), expected, "{method} {target}");
+            let request = SchemaRegistryRequest { method, target, ..Default::default() };
+            assert_eq!(purpose_of(&request), expected, "{method} {target}");
         }
     }
 }

@@ -14,7 +14,11 @@ use crate::replication::Nodes;
 
 /// The relays in front of all nodes of a cluster.
 #[derive(Clone, Default)]
-pub struct Relays(Arc<Mutex<Vec<Hold>>>);
+pub struct Relays {
+    holds: Arc<Mutex<Vec<Hold>>>,
+    /// Copies of the requests to the schema registry that have passed.
+    registry_requests: Arc<Mutex<Vec<HeldRequest>>>,
+}
 
 /// The choice of requests that no relay passes on. Their senders see the connection end.
 struct Hold {
@@ -49,19 +53,19 @@ impl Relays {
 
     /// Holds the next request of `api` back that any node sends.
     pub fn hold_next(&self, api: ApiKey) {
-        self.0.lock().unwrap().push(Hold { api, sender: None, left: 1, held: Vec::new() });
+        self.holds.lock().unwrap().push(Hold { api, sender: None, left: 1, held: Vec::new() });
     }
 
     /// Holds all requests of `api` back that the node `sender` sends.
     pub fn hold_all(&self, api: ApiKey, sender: i32) {
-        self.0.lock().unwrap().push(Hold { api, sender: Some(sender), left: usize::MAX, held: Vec::new() });
+        self.holds.lock().unwrap().push(Hold { api, sender: Some(sender), left: usize::MAX, held: Vec::new() });
     }
 
     /// Waits until a request of `api` is held, and returns the first one. Further ones stay held.
     #[track_caller]
     pub fn held(&self, api: ApiKey) -> HeldRequest {
         testkit::wait_for_ok(|| {
-            let mut holds = self.0.lock().unwrap();
+            let mut holds = self.holds.lock().unwrap();
             let hold = holds.iter_mut().find(|hold| hold.api == api && !hold.held.is_empty());
             hold.map(|hold| hold.held.remove(0)).ok_or(format!("no node has sent {api:?}"))
         })
@@ -69,7 +73,12 @@ impl Relays {
 
     /// Lets new requests of `api` pass again.
     pub fn pass(&self, api: ApiKey) {
-        self.0.lock().unwrap().retain(|hold| hold.api != api);
+        self.holds.lock().unwrap().retain(|hold| hold.api != api);
+    }
+
+    /// Returns copies of the requests to the schema registry that have passed since the last call.
+    pub fn take_registry_requests(&self) -> Vec<HeldRequest> {
+        std::mem::take(&mut self.registry_requests.lock().unwrap())
     }
 
     /// Starts a relay to the node at `address`, and returns the address of the relay.
@@ -110,10 +119,14 @@ impl Relays {
             frame.resize(4 + size as usize, 0);
             sender.read_exact(&mut frame[4..])?;
 
-            if let Some(hold) = self.0.lock().unwrap().iter_mut().find(|hold| hold.matches(&frame[4..])) {
+            if let Some(hold) = self.holds.lock().unwrap().iter_mut().find(|hold| hold.matches(&frame[4..])) {
                 hold.left -= 1;
                 hold.held.push(HeldRequest { receiver: address.to_owned(), frame });
                 return Ok(());
+            }
+            if frame[4..6] == ApiKey::SCHEMA_REGISTRY.0.to_be_bytes() {
+                let copy = HeldRequest { receiver: address.to_owned(), frame: frame.clone() };
+                self.registry_requests.lock().unwrap().push(copy);
             }
             receiver.write_all(&frame)?;
         }

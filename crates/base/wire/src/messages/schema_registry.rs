@@ -7,6 +7,8 @@
 //! - UNSUPPORTED_VERSION: the registry is switched off.
 //! - NOT_LEADER_OR_FOLLOWER, LEADER_NOT_AVAILABLE, NOT_ENOUGH_REPLICAS and THROTTLING_QUOTA_EXCEEDED: the request has
 //!   changed nothing, and the client may repeat it.
+//! - OFFSET_NOT_AVAILABLE: the request has changed nothing, because its subject has changed since `seen_offset`. The
+//!   client may repeat it with `committed_end` as that offset (ADR 57).
 //! - Any other error: a change may still take effect.
 
 use crate::{ErrorCode, Message};
@@ -21,6 +23,9 @@ pub struct SchemaRegistryRequest<'a> {
     pub target: &'a str,
     /// The body of the HTTP request; empty if there is none.
     pub body: &'a [u8],
+    /// An offset that the registry's topic had reached when the client last wanted this change; -1 for no check.
+    #[kafka(tag = 0, default = -1)]
+    pub seen_offset: i64,
 }
 
 /// The response of the schema registry, or the reason why the broker has none.
@@ -44,4 +49,7 @@ pub struct SchemaRegistryResponse<'a> {
     /// The name of the registry's topic if the request has no method; empty otherwise.
     #[kafka(tag = 0)]
     pub topic: &'a str,
+    /// With OFFSET_NOT_AVAILABLE, the high watermark of the registry's topic; 0 otherwise.
+    #[kafka(tag = 1)]
+    pub committed_end: i64,
 }

@@ -200,8 +200,13 @@ impl Peers {
         let link = self.link_to_active(links, deadline).await?;
         let connection = timeout_at(deadline, link.connection()).await.ok()?.ok()?;
         let version = version_of::<Q>(&connection)?;
+        let seen = timeout_at(deadline, self.metadata_end(&connection)).await.ok()?.ok()?;
+        // After the offset was read: it may cover what a client has done since it gave this request up.
+        if net::has_client_left() {
+            return None;
+        }
         let call = async {
-            match self.metadata_end(&connection).await? {
+            match seen {
                 Some(seen) => connection.call_after(seen, version, request).await,
                 None => connection.call_in(version, request, Duration::ZERO).await,
             }
@@ -262,9 +267,9 @@ fn result_of(topic: CreatableTopicResult<'_>) -> (String, KafkaError) {
     (topic.name.to_owned(), KafkaError { code: topic.error_code, message })
 }
 
-/// Waits before a request is sent again. Fails if that would be after `deadline`.
+/// Waits before a request is sent again. Fails if that would be after `deadline`, or if its client has left.
 async fn pause(deadline: Instant) -> Result<(), ErrorCode> {
-    if Instant::now() + PAUSE >= deadline {
+    if Instant::now() + PAUSE >= deadline || net::has_client_left() {
         return Err(ErrorCode::NOT_CONTROLLER);
     }
     sleep(PAUSE).await;

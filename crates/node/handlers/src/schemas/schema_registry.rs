@@ -71,7 +71,9 @@ fn respond(node: &Node, listener: usize, responder: &Responder, result: &Registr
     let topic = view.image().topic(&node.config.registry.topic);
     let leader = topic.and_then(|topic| topic.partition(PartitionIndex(0))?.leader);
     let other = leader.filter(|id| *id != node.config.node_id).and_then(|id| cluster.alive(id));
+    let committed_end = node.registry.committed_end().filter(|_| error.code == ErrorCode::OFFSET_NOT_AVAILABLE);
     let response = SchemaRegistryResponse {
+        committed_end: committed_end.map_or(0, |end| end.0),
         error_code: error.code,
         error_message: error.message.as_deref(),
         leader_host: other.map(|(_, endpoint)| &*endpoint.host),

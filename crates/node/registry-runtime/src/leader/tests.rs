@@ -75,7 +75,7 @@ fn run(test: impl Future<Output = ()>) {
 
 fn request(method: &str, target: &str, body: &str) -> Arc<ClientRequest> {
     let Ok(request) = Request::parse(method, target, body.as_bytes()) else { panic!("{target} is invalid") };
-    Arc::new(ClientRequest { request, authorization: ClientAuthorization::default() })
+    Arc::new(ClientRequest { request, authorization: ClientAuthorization::default(), seen: None })
 }
 
 fn registration(primitive: &str) -> Arc<ClientRequest> {

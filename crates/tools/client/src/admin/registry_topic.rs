@@ -14,7 +14,7 @@ impl Admin {
     /// The broker did not respond.
     pub async fn schema_registry_topic(&self) -> Result<Option<String>, RequestError> {
         let address = self.client.any_connection().await?.address().clone();
-        let request = SchemaRegistryRequest { method: "", target: "/", body: &[] };
+        let request = SchemaRegistryRequest { method: "", target: "/", ..Default::default() };
         let frame = match self.client.call_own(&address, &request, "the schema registry").await {
             Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => return Ok(None),
             frame => frame?,

@@ -242,9 +242,9 @@ structs! {
 
     impersonate::ImpersonateRequest<'static> { user, host }
     impersonate::ImpersonateResponse<'static> { throttle_time_ms, error_code, error_message }
-    schema_registry::SchemaRegistryRequest<'static> { method, target, body }
+    schema_registry::SchemaRegistryRequest<'static> { method, target, body, seen_offset }
     schema_registry::SchemaRegistryResponse<'static> {
-        throttle_time_ms, error_code, error_message, leader_host, leader_port, status, body, topic,
+        throttle_time_ms, error_code, error_message, leader_host, leader_port, status, body, topic, committed_end,
     }
     describe_history::DescribeHistoryRequest<'static> { include_node, groups, topics, standing_for_ms }
     describe_history::DescribeHistoryResponse<'static> {
