@@ -153,8 +153,13 @@ impl Follower {
         // loses records when a process opens it, and where it diverges from the leader's, but a fetch from beyond such
         // a place is never noted. Apache Kafka does note lower offsets. It can, because there each fetch of a session
         // repeats the offsets of all its partitions. Here a follower that has all records tells its offsets only once.
-        if is_same_process && self.end.is_some_and(|noted| end < noted.offset) {
+        let has_fewer_records = self.end.is_some_and(|noted| end < noted.offset);
+        if has_fewer_records && is_same_process {
             return Ok(());
+        }
+        // Otherwise the high watermark would wait for this process because the one before had caught up.
+        if has_fewer_records {
+            self.forget_catching_up();
         }
         // Under load the leader's log grows between two fetches. A follower that has all records of the time of its
         // previous fetch was caught up then.

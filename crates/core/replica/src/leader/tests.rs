@@ -116,6 +116,15 @@ fn the_high_watermark_waits_for_the_larger_of_both_sets_until_the_controller_has
 }
 
 #[test]
+fn the_high_watermark_does_not_wait_for_a_follower_that_has_restarted_with_fewer_records() {
+    let mut leader = leader(&[1, 2]);
+    leader.fetched(&fetch(3, 30, 30), at(1)).unwrap();
+    leader.fetched(&FollowerFetch { broker_epoch: 200, ..fetch(3, 12, 30) }, at(2)).unwrap();
+    leader.fetched(&fetch(2, 40, 40), at(2)).unwrap();
+    assert_eq!(leader.high_watermark(position(40), 2), position(40));
+}
+
+#[test]
 fn a_follower_under_load_reaches_the_high_watermark_because_that_waits() {
     let mut leader = leader(&[1]);
     let mut joined = None;
