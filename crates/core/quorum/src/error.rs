@@ -25,8 +25,11 @@ pub enum OpenError {
         source: io::Error,
     },
     /// A file of the cluster metadata is damaged: it differs from what was written and synced.
-    #[error("the cluster metadata in {} is damaged: {what}; restore the file or the whole directory from a copy, or give this node \
-             a new id and an empty directory", path.display())]
+    #[error(
+        "the cluster metadata in {} is damaged: {what}; restore the file or the whole directory from a copy, or start \
+         this node with an empty directory and `--join`",
+        path.display()
+    )]
     Damaged {
         /// The path of the damaged file.
         path: PathBuf,

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::{Duration, SystemTime};
 
 use harness::batch::{self, Identity, Record};
 use harness::calls::topic_name;
@@ -163,6 +164,22 @@ fn a_leader_repairs_what_its_followers_have_not_deleted_meanwhile() {
 
     nodes.until_in_sync(&topic);
     await_all_records(&nodes, &topic, 1..RECORDS);
+}
+
+#[test]
+fn the_log_start_offsets_stay_too_young_for_a_clean_up_by_age() {
+    const DAY: Duration = Duration::from_hours(24);
+
+    let nodes = Nodes::of(vec![Broker::own(&options(&SCRUBBING))]);
+    filled(&nodes, &[1], &[]);
+    let evidence = nodes.node(1).data_dir().join(".ottla-log-start-offsets");
+    // The first write may still be for the new topic.
+    for _ in 0..2 {
+        assert_eventually!(evidence.exists(), "the node stores no log start offsets");
+        fs::File::open(&evidence).unwrap().set_modified(SystemTime::now() - 4 * DAY).unwrap();
+        let is_old = || evidence.metadata().unwrap().modified().unwrap() < SystemTime::now() - DAY;
+        assert_eventually!(!is_old(), "the file is as old as the segments");
+    }
 }
 
 #[test]

@@ -15,10 +15,14 @@ impl Checkpoints<'_> {
     /// # Errors
     /// On a full disk the old checkpoints stay. That doesn't fail the directory.
     pub fn write_checkpoints(self) -> io::Result<()> {
-        // A clean-up of old files takes the log start offsets too, if none has changed for long.
-        self.0.log_start_offsets.look_for_appendix(&self.0.disk, &self.0.path);
         let files = [&self.0.log_start_offsets, &self.0.recovery_points, &self.0.high_watermarks, &self.0.compacted];
         self.0.losses().replacing_new_logs(|| files.into_iter().try_for_each(|file| self.store(file)))
+    }
+
+    /// Has the next checkpoint write the log start offsets, even if none has changed. They prove the loss of old
+    /// segments only if they are too young for the clean-up that has taken those.
+    pub fn renew_log_start_offsets(self) {
+        self.0.log_start_offsets.renew();
     }
 
     pub(super) fn store(self, file: &OffsetCheckpointFile) -> io::Result<()> {

@@ -176,13 +176,9 @@ impl OffsetCheckpointFile {
         self.offsets.lock().unwritten >= Unwritten::Appendix
     }
 
-    /// Has the next [`OffsetCheckpointFile::store`] write the appendix again if its file has been removed.
-    pub(super) fn look_for_appendix(&self, disk: &Disk, dir: &Path) {
-        let Some(copy) = self.copy_name else { return };
-        let has_appendix = self.offsets.lock().appendix.is_some();
-        if has_appendix && disk.exists(&dir.join(copy)).is_ok_and(|exists| !exists) {
-            self.offsets.lock().unwritten.add(Unwritten::Appendix);
-        }
+    /// Has the next [`OffsetCheckpointFile::store`] write the checkpoint file although nothing has changed.
+    pub(super) fn renew(&self) {
+        self.offsets.lock().unwritten.add(Unwritten::Offsets);
     }
 
     /// Removes the offsets of `logs` from memory and from the checkpoint file. Other changes alone cause no write,

@@ -288,7 +288,8 @@ fn damage(disk: &Disk, dir: &Path, findings: &mut Vec<DoctorFinding>) {
         );
     }
     if damaged.is_empty() {
-        findings.push(DoctorFinding::ok("damage", "no segment is known to be damaged"));
+        let text = "no file is known to have damaged bytes; `ottla cluster --check` also reports missing segments";
+        findings.push(DoctorFinding::ok("damage", text));
         return;
     }
     let shown = damaged.iter().take(10).cloned().collect::<Vec<_>>().join(", ");

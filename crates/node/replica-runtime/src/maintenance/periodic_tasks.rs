@@ -279,6 +279,7 @@ impl PeriodicTasks {
         // Before the logs are open, a start changes nothing in the directory.
         if self.logs_open.is_open() {
             store_clock_note(&self.dir, &self.clock);
+            self.dir.checkpoints().renew_log_start_offsets();
         }
         self.each(|partition| {
             partition.note_high_watermark();

@@ -77,8 +77,8 @@ fn of_damage(status: &NodeStatus) -> Option<Finding> {
     let (id, count) = (status.node, status.damaged_segments);
     let text = format!("node {id} has {}", plural(count as u64, "damaged segment"));
     let remedy = "its log names the files, and it repairs them from an intact replica. Without one, consumers and \
-                  followers stop at damaged bytes, and may pass a missing file; `ottla topic salvage TOPIC --dry-run` \
-                  shows what is lost. Nothing is repaired while ottla.scrub.interval.ms is 0";
+                  followers stop at the damage; `ottla topic salvage TOPIC --dry-run` shows what is lost. \
+                  Nothing is repaired while ottla.scrub.interval.ms is 0";
     (count > 0).then(|| Finding::warning(Node(id), text, remedy))
 }
 

@@ -177,6 +177,7 @@ fn the_next_checkpoint_replaces_removed_evidence() {
     let sim = SimDisk::new();
     let (log, _) = filled(&sim);
     remove_all(&sim, "start-offsets");
+    log.dir().checkpoints().renew_log_start_offsets();
     log.dir().checkpoints().write_checkpoints().unwrap();
     assert_notices_removal(&sim, Offset(0));
 }
