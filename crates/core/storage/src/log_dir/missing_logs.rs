@@ -81,6 +81,10 @@ impl Losses<'_> {
     /// begins there. No crash in between lets the log begin at 0.
     pub fn continue_log_at(self, name: &str, end: Offset) -> io::Result<()> {
         self.0.check().map_err(io::Error::other)?;
+        // Otherwise the records below `end` would count as damage that a repair has yet to mend.
+        self.0.checkpoints().note_unknown_start(name)?;
+        self.0.checkpoints().store_late_starts();
+
         let log = self.0.path.join(name);
         self.0.watch(self.0.disk.create_dir_all(&log))?;
         self.0.watch(self.0.disk.open(&files::path(&log, end, files::LOG), OpenMode::CreateNew))?;
