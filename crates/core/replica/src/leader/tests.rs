@@ -102,16 +102,16 @@ fn the_high_watermark_waits_for_the_larger_of_both_sets_until_the_controller_has
     assert_eq!(wanted(&mut leader, 30, at(50)), None);
     assert_eq!(wanted(&mut leader, 30, at(90)), None);
     assert_eq!(leader.high_watermark(position(30), 2), position(20));
-    refuse(&mut leader, &joining, at(90));
+    refuse(&mut leader, &joining, 30, at(90));
     assert_eq!(leader.high_watermark(position(30), 2), position(30));
 
     leader.fetched(&fetch(2, 30, 30), at(90)).unwrap();
-    leader.update(term(8, &[1, 2, 3]), at(91));
+    leader.update(term(9, &[1, 2, 3]), at(91));
     let leaving = leader.alteration(Offset(30), &all_may_join, MAX_LAG, at(122)).unwrap();
     assert_eq!(leaving.isr, [(BrokerId(1), 101), (BrokerId(2), 102)]);
     leader.fetched(&fetch(2, 40, 40), at(122)).unwrap();
     assert_eq!(leader.high_watermark(position(40), 2), position(30));
-    leader.altered(&leaving, Accepted { isr: ids(&[1, 2]), partition_epoch: 9 });
+    leader.altered(&leaving, Accepted { isr: ids(&[1, 2]), partition_epoch: 10 });
     assert_eq!(leader.high_watermark(position(40), 2), position(40));
 }
 
@@ -236,7 +236,7 @@ fn a_follower_that_the_controller_removes_or_refuses_counts_again_after_its_next
     assert_eq!(wanted(&mut leader, 40, at(2)), None, "although it has all records");
     leader.fetched(&fetch(3, 40, 40), at(3)).unwrap();
     let joining = leader.alteration(Offset(40), &all_may_join, MAX_LAG, at(3)).unwrap();
-    refuse(&mut leader, &joining, at(3));
+    refuse(&mut leader, &joining, 20, at(3));
     assert_eq!(wanted(&mut leader, 40, at(3)), None);
     leader.fetched(&fetch(2, 50, 50), at(4)).unwrap();
     assert_eq!(leader.high_watermark(position(50), 2), position(50));
@@ -255,9 +255,9 @@ fn leader_with_refused_request(isr: &[i32]) -> Leader {
 }
 
 /// Has the controller refuse `request`, and then raise the partition epoch as the leader asks it to.
-fn refuse(leader: &mut Leader, request: &IsrAlteration, now: Duration) {
+fn refuse(leader: &mut Leader, request: &IsrAlteration, own_end: i64, now: Duration) {
     leader.altered(request, NotApplied);
-    let raising = leader.alteration(Offset(20), &all_may_join, MAX_LAG, now).unwrap();
+    let raising = leader.alteration(Offset(own_end), &all_may_join, MAX_LAG, now).unwrap();
     let isr: Vec<_> = leader.in_sync().iter().rev().copied().collect();
     assert!(raising.isr.iter().map(|(id, _)| id).eq(&isr));
     leader.altered(&raising, Accepted { isr, partition_epoch: raising.partition_epoch + 1 });
@@ -271,7 +271,7 @@ fn a_follower_that_stays_refused_is_proposed_ever_more_seldom() {
         leader.fetched(&fetch(3, 20, 20), now).unwrap();
         if let Some(joining) = leader.alteration(Offset(20), &all_may_join, MAX_LAG, now) {
             proposed_at.push(now.as_millis());
-            refuse(&mut leader, &joining, now);
+            refuse(&mut leader, &joining, 20, now);
         }
     }
     assert_eq!(proposed_at, [0, 250, 500, 1000, 2000, 4000, 8000, 16_000, 24_000, 32_000]);
@@ -443,7 +443,7 @@ fn a_follower_that_the_controller_refuses_keeps_no_other_out() {
     for second in 1..=4 {
         let request = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(second)).unwrap();
         wishes.push(request.isr[1].0.0);
-        refuse(&mut leader, &request, at(second));
+        refuse(&mut leader, &request, 20, at(second));
         leader.fetched(&fetch(request.isr[1].0.0, 20, 20), at(second + 1)).unwrap();
     }
     assert_eq!(wishes, [2, 3, 2, 3]);
