@@ -14,7 +14,6 @@ mod faults;
 mod full_disk;
 mod groups;
 mod kafka_tools;
-mod late_requests;
 pub mod ledgers;
 pub mod load;
 mod log_equality;

@@ -4,6 +4,8 @@
 //! The process of the test gets a network namespace of its own, which ends with it. So nothing outside of the test
 //! changes.
 
+mod late_requests;
+
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 

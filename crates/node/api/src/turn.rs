@@ -463,7 +463,8 @@ impl<'f> TurnState<'_, 'f> {
         let header = call.header;
         let is_for_controller = api.is_some_and(|api| api.is_decision || api.is_for_nodes);
         let seen = if is_for_controller { wire::seen_offset(frame).map(Offset) } else { None };
-        // A late request of another node would pass for a new one in an envelope. Its sender finds the controller itself.
+        // A late request of another node would pass for a new one in an envelope. Its sender finds the controller
+        // itself.
         let may_forward = api.is_some_and(|api| api.is_decision && !api.is_prepared) && seen.is_none();
         if may_forward && !self.node.cluster.quorum.state().is_active {
             // The active controller authorizes the request, with the client's principal from the envelope (KIP-590).

@@ -246,8 +246,8 @@ impl Router {
         }
     }
 
-    /// Sends an operation to another broker. One that replaces the state first asks where the coordinator's log ends, so
-    /// that the coordinator can refuse a late copy of it (ADR 57).
+    /// Sends an operation to another broker. One that replaces the state first asks where the coordinator's log ends,
+    /// so that the coordinator can refuse a late copy of it (ADR 57).
     async fn send_remote(
         &self,
         broker: BrokerId,

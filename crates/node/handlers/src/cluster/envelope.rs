@@ -8,7 +8,7 @@ use api::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuth
 use api::clients::activity::tracker::ConnectionTracker;
 use api::cluster_authorization;
 use controller_runtime::control::is_late;
-use net::{DeferredResponse, Outbox};
+use net::{DeferredResponse, Outbox, PendingResponse};
 use security::authentication::LoginState;
 use wire::messages::create_topics::CreateTopicsRequest;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
@@ -73,21 +73,24 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
             respond(responder, inner, outbox);
             HandlerResult::Done
         }
-        Ok(HandlerResult::Later(response)) => HandlerResult::Later(Box::pin(async move {
-            match response.await {
-                // The sender asks again, so that its client doesn't notice.
-                _ if is_late() => DeferredResponse::write(move |outbox| {
-                    refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
-                }),
-                DeferredResponse::Write(write) => DeferredResponse::write(move |outbox| {
-                    let mut inner = Outbox::default();
-                    write(&mut inner);
-                    respond(responder, inner, outbox);
-                }),
-                other => other,
-            }
-        })),
+        Ok(HandlerResult::Later(response)) => HandlerResult::Later(Box::pin(respond_later(responder, response))),
         Err(_) => refuse(responder, ErrorCode::INVALID_REQUEST, outbox),
+    }
+}
+
+/// Waits for the `response` to the request in an envelope, and puts it into an envelope too.
+async fn respond_later(responder: Responder, response: PendingResponse) -> DeferredResponse {
+    match response.await {
+        // The sender asks again, so that its client doesn't notice.
+        _ if is_late() => DeferredResponse::write(move |outbox| {
+            refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
+        }),
+        DeferredResponse::Write(write) => DeferredResponse::write(move |outbox| {
+            let mut inner = Outbox::default();
+            write(&mut inner);
+            respond(responder, inner, outbox);
+        }),
+        other => other,
     }
 }
 

@@ -16,9 +16,9 @@ use wire::ApiKey;
 use wire::messages::report_stall::ReportStallRequest;
 
 use self::relays::{HeldRequest, Relays};
-use super::Nodes;
 use crate::cli::ottla;
 use crate::cluster::ended;
+use crate::replication::Nodes;
 use crate::transactions::writer::{Writer, coordinator_of};
 
 const CONTROLLER: i32 = 1;
