@@ -486,7 +486,7 @@ fn a_leader_that_cannot_write_resigns_once_its_followers_have_all_records() {
     let asked = full.alteration(Offset(100), &all_may_join, at(30), at(2)).unwrap();
     assert_eq!(asked.isr.iter().map(|(id, _)| id.0).collect::<Vec<_>>(), [2, 3]);
     // The controllers of Apache Kafka refuse. The leader asks only once.
-    refuse(&mut full, &asked, at(2));
+    refuse(&mut full, &asked, 20, at(2));
     full.set_full(true);
     assert_eq!(wanted(&mut full, 100, at(2)), None);
 
