@@ -104,7 +104,6 @@ fn in_sync_sets() -> Vec<RequestCase> {
         case("(create a topic that broker 2 leads)", 7..=7, |_, _| {
             create(vec![named(ELSEWHERE, -1, -1).with_assignments(assigned(&[(0, &[2, 3])]))])
         }),
-        change("unchanged", of(BOTH)),
         change("without 3", of(ALONE)),
         change("in an old partition epoch", IsrChange { partition_epoch: -1, ..of(BOTH) }),
         change("in a later partition epoch", IsrChange { partition_epoch: 5, ..of(BOTH) }),
@@ -129,6 +128,8 @@ fn in_sync_sets() -> Vec<RequestCase> {
         change("with a fenced broker", of(BOTH)),
         heartbeat("that unfences 3", 3, |beat| beat),
         change("with both again", of(BOTH)),
+        // Late, because the partition epochs of the two brokers differ afterwards.
+        change("unchanged", of(BOTH)),
         // The last one, because the partition has another leader afterwards.
         change("without the leader", of(&[(3, None)])),
     ]
