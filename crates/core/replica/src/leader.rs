@@ -142,9 +142,9 @@ impl Leader {
     /// `min.insync.replicas`.
     ///
     /// Records are committed when all replicas have them that are in sync, or will be if the controller accepts the
-    /// requested change, or a late copy of a refused one. The high watermark also waits for followers that have caught up and are about to join: under
-    /// load they would never reach it otherwise. It doesn't move while fewer than `min_in_sync` replicas are in sync
-    /// (KIP-966).
+    /// requested change, or a late copy of a refused one. The high watermark also waits for followers that have caught
+    /// up and are about to join: under load they would never reach it otherwise. It doesn't move while fewer than
+    /// `min_in_sync` replicas are in sync (KIP-966).
     pub fn high_watermark(&mut self, own_end: LogPosition, min_in_sync: usize) -> LogPosition {
         // With too few replicas in sync nothing is committed. So those that have left still have all committed records
         // (KIP-966).

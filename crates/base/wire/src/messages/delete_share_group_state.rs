@@ -26,8 +26,8 @@ pub struct DeleteStateData<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct PartitionData {
     pub partition: i32,
-    /// The `log_end_offset` of a summary that the sender has read just before; -1 for none. The share coordinator refuses
-    /// the request if the state was initialized or deleted since. An extension of Ottla.
+    /// The `log_end_offset` of a summary that the sender has read just before; -1 for none. The share coordinator
+    /// refuses the request if the state was initialized or deleted since. An extension of Ottla.
     #[kafka(tag = 20000, default = -1)]
     pub seen_offset: i64,
 }

@@ -30,8 +30,8 @@ pub struct PartitionData {
     pub state_epoch: i32,
     /// The start offset of the share partition; -1 if its leader shall choose one by `share.auto.offset.reset`.
     pub start_offset: i64,
-    /// The `log_end_offset` of a summary that the sender has read just before; -1 for none. The share coordinator refuses
-    /// the request if the state was initialized or deleted since. An extension of Ottla.
+    /// The `log_end_offset` of a summary that the sender has read just before; -1 for none. The share coordinator
+    /// refuses the request if the state was initialized or deleted since. An extension of Ottla.
     #[kafka(tag = 20000, default = -1)]
     pub seen_offset: i64,
 }
