@@ -30,8 +30,8 @@ pub fn kafka_tool(class: &str) -> Command {
     command
 }
 
-/// Returns the command for a JVM that has Kafka's jars, and our classes in the directory `more`. The caller adds the
-/// main class.
+/// Returns a `java` command with Kafka's jars on its class path, and the classes in the directory `more` if given.
+/// The caller adds the main class.
 pub fn kafka_jvm(more: Option<&Path>) -> Command {
     let kafka = installed_kafka();
     let mut command = short_lived_jvm();

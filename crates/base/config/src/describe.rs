@@ -112,8 +112,8 @@ impl<'a> ConfigLayers<'a> {
         ConfigLayers { config, dynamic, broker, default_broker: dynamic.of_all_brokers(), has_automatic_min_isr: false }
     }
 
-    /// Returns these sources for a topic whose `min.insync.replicas` returns to the automatic value when it is reset.
-    /// That value takes precedence over those of the brokers.
+    /// Makes the automatic `min.insync.replicas=2` the default of the described topic, ahead of the brokers' configs.
+    /// Use this for a topic that gets the automatic value when its config is reset.
     pub fn with_automatic_min_isr(self) -> ConfigLayers<'a> {
         ConfigLayers { has_automatic_min_isr: true, ..self }
     }

@@ -241,8 +241,8 @@ impl Disk {
     /// it durable.
     ///
     /// # Errors
-    /// `Unsupported` if such a sync could report success for writes that are not on the disk. The caller must then sync
-    /// each file.
+    /// `Unsupported` if `syncfs` could report success for writes that are not on the disk.
+    /// The caller must then sync each file by itself.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
         if !self.sync_filesystem_reports_errors() {
             return Err(io::Error::new(io::ErrorKind::Unsupported, "syncfs hides errors before Linux 5.17"));

@@ -170,8 +170,8 @@ impl SimDisk {
         self.state().capacity_bytes = bytes;
     }
 
-    /// Returns this disk as a filesystem that can sync only single files, like FUSE. Copies after a crash don't inherit
-    /// that.
+    /// Turns `syncfs` off, so that this disk can sync only single files, like FUSE.
+    /// A copy of the disk after a simulated crash has `syncfs` again.
     #[must_use]
     pub fn without_filesystem_sync(self) -> SimDisk {
         self.state().has_filesystem_sync = false;

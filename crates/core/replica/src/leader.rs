@@ -34,8 +34,8 @@ pub struct Leader {
     high_watermark: LogPosition,
     followers: Vec<Follower>,
     request: Option<PendingIsrAlteration>,
-    /// A request that the controller has refused. Another copy of it may still arrive and pass, until the partition
-    /// epoch rises.
+    /// The change of the ISR that the controller has refused in this partition epoch.
+    /// A late copy of the request may still pass, so the high watermark waits for the followers that it names.
     refused_request: Option<IsrAlteration>,
     resignation: LeaderResignation,
 }

@@ -337,7 +337,7 @@ impl Connection {
     /// the broker's controller. The controller then refuses the request if it comes too late.
     ///
     /// # Errors
-    /// Those of [`Connection::call`].
+    /// Fails like [`Connection::call`]. A refusal of a late request is a response, not an error.
     pub async fn call_after<'q, Q: Request + Message<'q>>(
         &self,
         seen: i64,

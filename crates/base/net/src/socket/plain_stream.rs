@@ -129,8 +129,8 @@ impl PlainStream {
         }
     }
 
-    /// Sends at most `len` bytes from the start of `slice` with one `pread` and one `send`; none at the end of the
-    /// file.
+    /// Sends at most `len` bytes from the start of `slice` with one `pread` and one `send`.
+    /// Sends nothing if the file ends before the slice begins.
     fn read_and_send(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         debug_assert!(len <= slice.len, "the bytes behind a slice belong to no response");
 

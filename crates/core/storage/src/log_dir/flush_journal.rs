@@ -16,8 +16,8 @@
 //! deleted since. One sync of the filesystem makes the bytes of all files that were closed before it durable in their
 //! segments. These files are then removed, oldest first, because a later one may void entries of an earlier one.
 //!
-//! So a log directory whose filesystem can't be synced as a whole writes no journal. It still replays one that it
-//! finds.
+//! A log directory writes a flush journal only if `syncfs` is known to work on its filesystem.
+//! An existing journal is replayed on any filesystem.
 
 mod replay;
 

@@ -158,8 +158,8 @@ impl OffsetCheckpointFile {
         self.offsets.lock().appendix.as_ref()?.get(log).copied()
     }
 
-    /// Sets or removes the offset of the log `log` in the appendix, if there is one. The checkpoint must have been
-    /// read.
+    /// Sets or removes the offset of the log `log` in the appendix, in memory.
+    /// Does nothing unless the checkpoint file has been read and has an appendix.
     pub(super) fn set_in_appendix(&self, log: &str, offset: Option<Offset>) {
         let mut state = self.offsets.lock();
         let Some(appendix) = &mut state.appendix else { return };

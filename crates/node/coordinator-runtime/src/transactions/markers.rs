@@ -51,8 +51,8 @@ impl WrittenTxnMarker {
     }
 }
 
-/// Returns whether a partition needs no marker any longer. If its producer has a newer epoch, the transaction has ended
-/// there.
+/// Returns whether a partition that has responded to a marker with `error` needs the marker no longer.
+/// A newer epoch of the producer shows that the transaction has already ended in that partition.
 pub(super) fn is_done(error: Option<ErrorCode>) -> bool {
     matches!(
         error,

@@ -1,7 +1,8 @@
 //! Has another broker write the markers of a transaction to the partitions that it leads.
 //!
 //! Without KIP-890, a producer runs many transactions in one epoch, and a late copy of a marker would end the next one.
-//! So the coordinator first asks where the logs end, and the markers count only for records below that (ADR 57).
+//! The coordinator therefore sends each log's end offset with the marker. The leader doesn't let the marker end a
+//! transaction that began at or after that offset (ADR 57).
 
 use std::sync::Arc;
 

@@ -37,8 +37,8 @@ pub struct HeldRequest {
 }
 
 impl Relays {
-    /// Starts three nodes with `settings`, which advertise the addresses of their relays. Node 1 is the active
-    /// controller.
+    /// Starts three nodes with `settings`, each behind a relay whose address it advertises.
+    /// Node 1 is the active controller.
     pub fn with_nodes(settings: &[&str]) -> (Relays, Nodes) {
         let relays = Relays::default();
         let nodes = Nodes::start_at(3, |_| {

@@ -87,8 +87,8 @@ pub async fn ask_all(seed_query: &SeedQueryContext<'_>, starting: &mut Bootstrap
     }
 }
 
-/// Fails if a named node of `cluster` runs a release before 0.41.0. A node shows that only if the request names its
-/// cluster.
+/// Fails if a seed node of `cluster` runs a release before 0.41.0.
+/// A node tells its release only to a request that names the node's cluster.
 pub async fn check_releases(
     seed_query: &SeedQueryContext<'_>,
     starting: &BootstrapFacts,
