@@ -133,13 +133,15 @@ fn fetch_without_forgotten_topics(topic: &str) -> Vec<u8> {
 #[test(long)]
 fn ten_million_unknown_tagged_fields_are_skipped() {
     const COUNT: u64 = 10_000_000;
+    // Kafka's tags begin at 0, and Ottla's at 20,000. A known tag must have a value.
+    const FIRST_UNKNOWN_TAG: u64 = 100_000;
     let scene = BadInputFixture::start();
     if !scene.broker.is_ours() {
         testkit::cannot_run("Apache Kafka runs out of memory");
     }
     let mut body = vec![2, b'a', 2, b'1'];
     put_unsigned(&mut body, COUNT);
-    for tag in 0..COUNT {
+    for tag in FIRST_UNKNOWN_TAG..FIRST_UNKNOWN_TAG + COUNT {
         put_unsigned(&mut body, tag);
         body.push(0);
     }
