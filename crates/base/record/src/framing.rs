@@ -96,6 +96,11 @@ impl<'a> Framed<'a> {
             },
         }
     }
+
+    /// Returns whether the id comes from a header.
+    pub fn has_id_in_header(&self) -> bool {
+        self.indexes.is_some()
+    }
 }
 
 #[inline(always)]

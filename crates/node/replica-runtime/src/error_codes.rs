@@ -16,6 +16,7 @@ pub fn sends_message(invalid: &InvalidBatch) -> bool {
             | InvalidBatch::DeleteHorizon
             | InvalidBatch::OffsetDelta { .. }
             | InvalidBatch::NoSchemaId { .. }
+            | InvalidBatch::MalformedSchemaIdHeader { .. }
             | InvalidBatch::TooManySchemaIds { .. }
     );
     let also_in_kafka = matches!(

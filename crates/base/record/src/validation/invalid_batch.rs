@@ -128,9 +128,20 @@ pub enum InvalidBatch {
         index: i32,
     },
     /// A key or a value names no schema although the topic requires that.
-    #[error("the {} of record {index} in the batch has no schema id", side.name())]
+    #[error(
+        "the {0} of record {index} in the batch has no schema id, which confluent.{0}.schema.validation demands",
+        side.name()
+    )]
     NoSchemaId {
         /// The part of the record that lacks the id.
+        side: Side,
+        /// The index of the record in the batch, from 0.
+        index: i32,
+    },
+    /// The header that names the schema of a key or a value has no id, although the topic requires one.
+    #[error("the header {} of record {index} in the batch is no schema id", side.header())]
+    MalformedSchemaIdHeader {
+        /// The part of the record whose schema the header should name.
         side: Side,
         /// The index of the record in the batch, from 0.
         index: i32,

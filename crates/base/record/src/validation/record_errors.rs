@@ -60,6 +60,7 @@ pub fn record_faults(
         InvalidBatch::LogAppendTime => find_faults(records, budget, |_, record| Some(append_time_fault(record))),
         InvalidBatch::OffsetDelta { index, .. }
         | InvalidBatch::NoSchemaId { index, .. }
+        | InvalidBatch::MalformedSchemaIdHeader { index, .. }
         | InvalidBatch::TooManySchemaIds { index, .. } => {
             vec![InvalidRecordReport { index, message: invalid.to_string() }]
         }

@@ -86,7 +86,14 @@ impl SchemaIdCollector {
     ) -> Result<(), InvalidBatch> {
         let Some(data) = data.filter(|_| self.required[side as usize]) else { return Ok(()) };
         let header = headers.filter(|header| header.key == side.header().as_bytes()).last();
-        match Framed::of(data, header.and_then(|header| header.value)) {
+        let header = header.and_then(|header| header.value);
+        let framed = Framed::of(data, header);
+        // Confluent's deserializers read only the header if there is one, whatever the data begins with.
+        if header.is_some() && !framed.as_ref().is_some_and(Framed::has_id_in_header) {
+            return Err(InvalidBatch::MalformedSchemaIdHeader { side, index });
+        }
+
+        match framed {
             Some(Framed { id, .. }) if self.last[side as usize] == Some(id) => Ok(()),
             Some(Framed { id, .. }) => self.add_other(SchemaIdUse { id, side, index }),
             None => Err(InvalidBatch::NoSchemaId { side, index }),

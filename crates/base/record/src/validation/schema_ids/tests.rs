@@ -62,6 +62,18 @@ fn only_a_required_side_needs_an_id() {
 }
 
 #[test]
+fn a_header_that_is_no_id_is_refused_whatever_the_data_begins_with() {
+    let with = |header: Option<&[u8]>| {
+        let headers = vec![(VALUE_HEADER.into(), header.map(Vec::from))];
+        ids(&[OwnedRecord { headers, ..record(None, Some(framed(1, 3))) }], &VALUES)
+    };
+    for header in [&b""[..], b"1", b"AQAAAAAAAAAAAAAAAAAAAAA=", b"\x01short", b"\0\0\0"] {
+        assert_eq!(with(Some(header)), Err(InvalidBatch::MalformedSchemaIdHeader { side: Side::Value, index: 0 }));
+    }
+    assert_eq!(with(None), Ok(vec![used(Side::Value, 1, 0)]), "deserializers pass over a null header");
+}
+
+#[test]
 fn the_number_of_ids_is_bounded() {
     let records: Vec<_> = (0..=IDS_MAX as i32).map(|id| record(None, Some(framed(id, 0)))).collect();
     assert_eq!(ids(&records[1..], &VALUES).unwrap().len(), IDS_MAX);
