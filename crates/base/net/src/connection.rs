@@ -351,7 +351,9 @@ impl<'r, S: Service> Connection<'r, S> {
         is_trusted: bool,
     ) -> Self {
         let context = &registration.context;
-        if !is_trusted {
+        if is_trusted {
+            registration.monitor.trust(service.revocation(&session));
+        } else {
             context.registry.start_login_deadline(&registration.monitor);
         }
         let Config { max_frame_bytes, login_frame_bytes, .. } = *context.config;
@@ -458,7 +460,7 @@ impl<'r, S: Service> Connection<'r, S> {
     fn check_trust(&mut self) {
         self.is_trusted = self.service.is_trusted(&self.session);
         if self.is_trusted {
-            self.registration.monitor.trust();
+            self.registration.monitor.trust(self.service.revocation(&self.session));
             self.max_frame_bytes = self.registration.context.config.max_frame_bytes;
             self.received.set_max_frame_bytes(self.max_frame_bytes);
         }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tls::PrincipalError;
 
-use crate::{CloseReason, ConnectionLimits, Frames, Lane, Outbox, ResponseNotes};
+use crate::{CloseReason, ConnectionLimits, Frames, Lane, Outbox, ResponseNotes, Revocation};
 
 /// A handler for the request frames of connections, which writes the responses. All methods run on the connection's
 /// event loop. Only a turn outside of the common [`Lane`] may block.
@@ -41,6 +41,11 @@ pub trait Service: Send + Sync + 'static {
     /// them.
     fn is_trusted(&self, _session: &Self::Session) -> bool {
         true
+    }
+
+    /// Returns the flag that ends the connection of a trusted client; `None` if its login can't be revoked.
+    fn revocation(&self, _session: &Self::Session) -> Option<Revocation> {
+        None
     }
 
     /// Returns the lane in which the next turn of a connection must run. If that is not its present one, the connection

@@ -2,15 +2,18 @@
 //! fails.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use access::Principal;
+use metadata::Image;
 use metrics::requests;
-use net::{CloseReason, ConnectionEnd, DeferredResponse, Outbox, PendingResponse};
+use net::{CloseReason, ConnectionEnd, DeferredResponse, Outbox, PendingResponse, Revocation};
 use replica_runtime::view::View;
 use security::audit::AuditedClient;
 use security::authentication::{LoginContext, LoginFailure, LoginState, RequestAuthenticationCheck, SaslAnswer};
 use security::listeners::audience::ListenerAudience;
+use tokio::sync::watch;
 use tokio::time::sleep;
 use wire::messages::sasl_authenticate::SaslAuthenticateRequest;
 use wire::{Api as _, ApiKey, RequestHeader};
@@ -119,6 +122,33 @@ pub fn accept(node: &Node, connection: &Connection, view: &View, message: &[u8])
         _ => {}
     }
     accepted
+}
+
+/// Returns the flag that ends `connection` when its user is removed; `None` if its login doesn't rest on a stored
+/// password. That of the nodes' own user is in their settings.
+pub fn revocation(node: &Node, connection: &Connection) -> Option<Revocation> {
+    let authentication = &node.security.authentication;
+    let state = connection.login.borrow();
+    let user = state.scram_user()?;
+    let is_node = authentication.at(connection.listener)?.user_of_node() == Some(user);
+    if is_node || connection.is_delegated.get() {
+        return None;
+    }
+
+    let revocation = authentication.revocations.of(user);
+    authentication.revocations.check(user, authentication.users(node.view().image()));
+    Some(revocation)
+}
+
+/// Begins to end the connections of each user who is removed. `images` changes after each new view of the cluster.
+pub fn end_connections_of_removed_users(node: &Arc<Node>, mut images: watch::Receiver<Arc<Image>>) {
+    let weak = Arc::downgrade(node);
+    node.coordinators.background.runtime().spawn(async move {
+        while images.changed().await.is_ok() {
+            let Some(node) = weak.upgrade() else { return };
+            node.security.authentication.revocations.check_all(node.view().image());
+        }
+    });
 }
 
 /// Returns the facts with which a login is checked. `now` is on the monotonic clock.

@@ -168,6 +168,10 @@ impl Service for RequestService {
         connection.login.borrow().is_trusted()
     }
 
+    fn revocation(&self, connection: &Connection) -> Option<net::Revocation> {
+        login::revocation(&self.node, connection)
+    }
+
     fn lane(&self, connection: &Connection) -> Lane {
         connection.lane
     }

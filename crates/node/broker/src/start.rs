@@ -263,6 +263,7 @@ fn begin_background_work(
 ) -> io::Result<(EventFilesThread, WatchdogThread)> {
     history_sampler::start(node);
     api::schema_ids::begin_backfill(node, images.clone());
+    api::login::end_connections_of_removed_users(node, images.clone());
     if let Some(start) = options.links {
         node.links.get_or_init(|| start(node, images.clone()));
     }

@@ -17,6 +17,7 @@ mod jwks;
 mod jwks_outage;
 mod listener;
 mod login_state;
+mod revocations;
 mod scram_accounts;
 mod settings;
 

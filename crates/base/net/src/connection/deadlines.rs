@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use crate::Config;
 use crate::memory::budget::{MemoryBudget, MemoryPurpose};
 use crate::memory::slow_peers::{PeerThroughput, SlowPeerReport, too_slow};
+use crate::{Config, Revocation};
 
 /// The least time between two sweeps. Otherwise the time is a quarter of the shortest deadline, and at most
 /// [`Config::sweep`].
@@ -46,6 +46,8 @@ pub(crate) struct ConnectionMonitor {
     /// The number of sweeps that had been made when the connection began, until the service trusts its client; `None`
     /// from then on.
     untrusted_since: Cell<Option<u32>>,
+    /// The flag that ends the connection of a trusted client.
+    revocation: RefCell<Option<Revocation>>,
     close_cause: Cell<Option<EventLoopCloseCause>>,
     waker: RefCell<Option<Waker>>,
     /// The connection's traffic, and the memory held for its peer, which show whether the peer is too slow.
@@ -82,9 +84,10 @@ impl ConnectionMonitor {
         self.wake();
     }
 
-    /// Ends the deadline for the client's login, because the service trusts the client.
-    pub fn trust(&self) {
+    /// Ends the deadline for the client's login, because the service trusts the client until `revocation`.
+    pub fn trust(&self, revocation: Option<Revocation>) {
         self.untrusted_since.set(None);
+        self.revocation.replace(revocation);
     }
 
     /// Returns whether the connection waits for its peer to send or to read.
@@ -147,6 +150,7 @@ impl ConnectionRegistry {
             phase: Cell::new(ConnectionPhase::Idle),
             since: Cell::new(self.tick.get()),
             untrusted_since: Cell::new(None),
+            revocation: RefCell::new(None),
             close_cause: Cell::new(None),
             waker: RefCell::default(),
             throughput: PeerThroughput::default(),
@@ -231,6 +235,9 @@ impl ConnectionRegistry {
         // then.
         if untrusted.is_some_and(|age| age > self.deadlines.handshake) {
             return Some("the client took too long to log in");
+        }
+        if monitor.revocation.borrow().as_ref().is_some_and(Revocation::is_revoked) {
+            return Some("its user was removed");
         }
         match monitor.phase.get() {
             ConnectionPhase::Handshake if age > self.deadlines.handshake => Some("the peer took too long"),

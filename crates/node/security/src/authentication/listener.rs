@@ -20,6 +20,7 @@ use super::delegation_tokens::{self, DelegationTokenSecrets};
 use super::error::AuthenticationError;
 use super::jwks::JwksCache;
 use super::login_state::{LoginFailure, LoginSession, LoginState, SaslAnswer, SaslExchange};
+use super::revocations::Revocations;
 use super::scram_accounts::ScramAccounts;
 use super::settings::{self, InterNodeCredentials, NodeSaslLogin};
 
@@ -30,6 +31,8 @@ pub struct Authentication {
     pub listeners: Vec<Option<Arc<SaslListener>>>,
     /// The cluster metadata at the start of the node. They have the users until the logs are open.
     early: Arc<Image>,
+    /// The flags that end the connections of removed users.
+    pub revocations: Revocations,
 }
 
 /// The logins at one listener.
@@ -86,7 +89,7 @@ impl Authentication {
             false => Ok(None),
         };
         let listeners = of.config.listeners.iter().map(open).collect::<Result<_, _>>()?;
-        Ok(Authentication { listeners, early: Arc::clone(&of.image) })
+        Ok(Authentication { listeners, early: Arc::clone(&of.image), revocations: Revocations::default() })
     }
 
     /// Returns the logins at the listener with this index; `None` if nobody logs in there.

@@ -114,6 +114,16 @@ impl LoginState {
         }
     }
 
+    /// Returns the user who has logged in by SCRAM, also while the client renews that session.
+    pub fn scram_user(&self) -> Option<&str> {
+        let session = match self {
+            LoginState::LoggedIn(session) => session,
+            LoginState::Exchanging(exchange) => exchange.before.as_ref()?,
+            _ => return None,
+        };
+        matches!(session.mechanism, Mechanism::Scram(_)).then_some(&session.user)
+    }
+
     /// Decides on a request, whose API has the number `api_key`. `now` is on the monotonic clock.
     ///
     /// # Errors
