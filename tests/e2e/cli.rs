@@ -13,6 +13,7 @@ mod manual;
 mod partial_failures;
 mod produce;
 mod profiles;
+mod promises;
 mod queues;
 mod queues_page;
 mod records;

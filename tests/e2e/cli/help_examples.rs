@@ -73,21 +73,28 @@ fn each_example_in_the_help_works() {
 
 /// Returns the examples of `command` and of all commands below it, without the remarks beside them.
 fn examples_of(command: &[&str]) -> BTreeSet<String> {
-    let mut ottla = Command::new(ottla_binary());
-    // So wide that no example is wrapped.
-    ottla.args(command).arg("--help").env("COLUMNS", "1000");
-    let help = String::from_utf8(output_of(&mut ottla, b"")).unwrap();
-    let section = |title: &'static str| {
-        let lines = help.lines().skip_while(move |line| !line.starts_with(title)).skip(1);
-        let entries = lines.map_while(|line| line.strip_prefix("  ")).filter(|line| !line.starts_with([' ', '#']));
-        entries.map(|line| line.split("  ").next().unwrap())
-    };
+    let help = help_of(command);
+    let section = |title| entries_of(&help, title);
     let mut examples: BTreeSet<String> = section("Example").map(str::to_owned).collect();
     let hidden = ["man-pages", "config-docs"].into_iter().filter(|_| command.is_empty());
     for below in section("Commands:").filter(|name| *name != "help").chain(hidden) {
         examples.extend(examples_of(&[command, &[below]].concat()));
     }
     examples
+}
+
+pub fn help_of(command: &[&str]) -> String {
+    let mut ottla = Command::new(ottla_binary());
+    // So wide that no example is wrapped.
+    ottla.args(command).arg("--help").env("COLUMNS", "1000");
+    String::from_utf8(output_of(&mut ottla, b"")).unwrap()
+}
+
+/// Returns the first column of the section of `help` whose heading begins with `title`.
+pub fn entries_of<'h>(help: &'h str, title: &'static str) -> impl Iterator<Item = &'h str> {
+    let lines = help.lines().skip_while(move |line| !line.starts_with(title)).skip(1);
+    let entries = lines.map_while(|line| line.strip_prefix("  ")).filter(|line| !line.starts_with([' ', '#']));
+    entries.map(|line| line.split("  ").next().unwrap())
 }
 
 fn start_broker(dir: &Path) -> Broker {

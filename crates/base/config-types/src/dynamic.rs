@@ -41,3 +41,13 @@ pub enum ConfigRefusal {
     InvalidRequest(String),
     PolicyViolation(String),
 }
+
+impl std::fmt::Display for ConfigRefusal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            ConfigRefusal::InvalidConfig(message)
+            | ConfigRefusal::InvalidRequest(message)
+            | ConfigRefusal::PolicyViolation(message) => f.write_str(message),
+        }
+    }
+}

@@ -56,15 +56,18 @@ const OPERATORS: [Operator; 5] = [
     },
 ];
 
-/// Returns the standard environment with the functions that [`mix_numbers`] calls.
-pub(super) fn environment() -> Env {
-    let mut environment = Env::stdlib();
+/// Adds the functions that [`mix_numbers`] calls.
+pub(super) fn add_functions(environment: &mut Env) {
     for operator in &OPERATORS {
         let (name, operands) = (operator.function, vec![DYN_TYPE, DYN_TYPE]);
         let added = environment.add_overload_with(name, name, operands, move |operands| operator.call(&operands));
         added.expect("the library has no function of this name");
     }
-    environment
+}
+
+/// Applies the arithmetic operator `name`.
+pub(super) fn apply(name: &str, left: Value, right: Value) -> ResolveResult {
+    operator_of(name).expect("the operator is an arithmetic one").apply(left, right)
 }
 
 /// Replaces the arithmetic operators in a checked tree. Those stay whose operands are whole numbers in each record, so
@@ -80,7 +83,7 @@ pub(super) fn mix_numbers(node: &mut IdedExpr) {
     }
 }
 
-fn children(node: &mut IdedExpr) -> impl Iterator<Item = &mut IdedExpr> {
+pub(super) fn children(node: &mut IdedExpr) -> impl Iterator<Item = &mut IdedExpr> {
     let (first, others): (Option<&mut IdedExpr>, &mut [IdedExpr]) = match &mut node.expr {
         Expr::Call(call) => (call.target.as_deref_mut(), &mut call.args),
         Expr::Select(select) => (Some(&mut select.operand), &mut []),
@@ -94,7 +97,7 @@ fn operator_of(name: &str) -> Option<&'static Operator> {
     OPERATORS.iter().find(|operator| operator.name == name)
 }
 
-fn is_always_whole(node: &IdedExpr) -> bool {
+pub(super) fn is_always_whole(node: &IdedExpr) -> bool {
     match &node.expr {
         Expr::Literal(literal) => matches!(literal, LiteralValue::Int(_) | LiteralValue::UInt(_)),
         Expr::Ident(name) => matches!(name.as_str(), "offset" | "timestamp"),

@@ -7,7 +7,10 @@
 
 mod analysis;
 mod arithmetic;
+mod decimal;
 mod dialect;
+mod exact;
+mod field_uses;
 mod wanted;
 
 use std::sync::{Arc, LazyLock};
@@ -18,7 +21,9 @@ use cel::extractors::This;
 use cel::{Context, Env, IdedExpr};
 
 use analysis::Analysis;
+pub use decimal::Decimal;
 pub use dialect::{Dialect, InvalidExpression};
+pub use field_uses::{FieldTest, FieldUse};
 pub use wanted::Wanted;
 
 /// The length of the longest expression, in bytes.
@@ -28,11 +33,18 @@ const NESTING_MAX: u16 = 16;
 /// The stack of the parser, which descends once for each operator of a chain.
 const PARSER_STACK_BYTES: usize = 256 << 20;
 
-static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(arithmetic::environment()));
+static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| {
+    let mut environment = Env::stdlib();
+    arithmetic::add_functions(&mut environment);
+    exact::add_functions(&mut environment);
+    Arc::new(environment)
+});
 
 /// An expression whose names exist and whose cost is bounded.
 pub struct CheckedExpression {
     tree: IdedExpr,
+    /// The tree for variables that may have decimals.
+    exact_tree: IdedExpr,
     analysis: Arc<Analysis>,
     may_be_true: bool,
 }
@@ -49,8 +61,10 @@ impl CheckedExpression {
         let checked = || {
             let mut tree = syntax_tree(text, dialect.example)?;
             let (analysis, may_be_true) = (Arc::new(Analysis::of(&tree, dialect)?), analysis::may_be_true(&tree));
+            let mut exact_tree = tree.clone();
+            exact::rewrite(&mut exact_tree, text);
             arithmetic::mix_numbers(&mut tree);
-            Ok(CheckedExpression { tree, analysis, may_be_true })
+            Ok(CheckedExpression { tree, exact_tree, analysis, may_be_true })
         };
         let parser = thread::Builder::new().name("expression".to_owned()).stack_size(PARSER_STACK_BYTES);
         let parsed = thread::scope(|scope| parser.spawn_scoped(scope, checked).ok()?.join().ok());
@@ -67,6 +81,13 @@ impl CheckedExpression {
         self.analysis.variables.fields.get(variable).into_iter().flat_map(|one| one.fields.keys()).map(String::as_str)
     }
 
+    /// Returns the places at which the expression reads a field.
+    pub fn field_uses(&self) -> Vec<FieldUse> {
+        let mut uses = Vec::new();
+        field_uses::collect(&self.tree, &mut uses);
+        uses
+    }
+
     /// Returns `false` if the value is never a Boolean.
     pub fn may_be_true(&self) -> bool {
         self.may_be_true
@@ -75,6 +96,20 @@ impl CheckedExpression {
     /// Returns the value of the expression. `value_of` returns the wanted part of a variable; if it returns `None`, so
     /// does this function.
     pub fn evaluate(&self, value_of: impl Fn(&str, &Wanted) -> Option<Value>) -> Option<cel::ResolveResult> {
+        self.resolve(&self.tree, value_of)
+    }
+
+    /// Returns the value like [`CheckedExpression::evaluate`], for variables that may have [`Decimal`]s. Constants keep
+    /// all their digits, and only a quotient without an end is rounded.
+    pub fn evaluate_exactly(&self, value_of: impl Fn(&str, &Wanted) -> Option<Value>) -> Option<cel::ResolveResult> {
+        self.resolve(&self.exact_tree, value_of)
+    }
+
+    fn resolve(
+        &self,
+        tree: &IdedExpr,
+        value_of: impl Fn(&str, &Wanted) -> Option<Value>,
+    ) -> Option<cel::ResolveResult> {
         let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
         for (name, wanted) in &self.analysis.variables.fields {
             context.add_variable_from_value(name, value_of(name, wanted)?);
@@ -86,7 +121,7 @@ impl CheckedExpression {
                 move |This(text): This<Arc<String>>, pattern: Arc<String>| analysis.patterns[&*pattern].is_match(&text);
             context.add_function("matches", matches).expect("the library is built without regular expressions");
         }
-        Some(context.resolve(&self.tree))
+        Some(context.resolve(tree))
     }
 }
 

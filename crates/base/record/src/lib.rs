@@ -35,6 +35,7 @@ extern crate testkit;
 mod batch;
 mod codec;
 mod crc;
+pub mod dead_letter;
 pub mod framing;
 mod ids;
 pub mod invariants;

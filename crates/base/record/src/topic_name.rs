@@ -6,6 +6,11 @@ use std::borrow::Cow;
 /// partition number, and may have 255 bytes.
 pub const MAX_TOPIC_NAME_LEN: usize = 249;
 
+/// Returns whether only brokers write to the topic `name`, in which they store groups or transactions.
+pub fn is_internal_topic(name: &str) -> bool {
+    matches!(name, "__consumer_offsets" | "__share_group_state" | "__transaction_state")
+}
+
 /// The reason why a topic name is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TopicNameError {

@@ -21,11 +21,15 @@ use crate::server::fault;
 use crate::server::node_console::NodeConsoleArgs;
 use crate::server::serve::address;
 use crate::server::temporary::cluster::TemporaryCluster;
-use crate::server::temporary::plan::{ClusterPlan, TemporaryArgs};
+use crate::server::temporary::plan::TemporaryArgs;
 use crate::server::temporary::signals::EndingSignals;
 use chaos_report::ChaosReport;
 use child_processes::{ChildProcesses, is_in_foreground};
 use launcher::{Launcher, LauncherArgs};
+
+/// The variable by which the fixtures of the packages for tests find the cluster of `--chaos`. Unlike OTTLA_BOOTSTRAP,
+/// it never names a cluster with real data.
+const CHAOS_VARIABLE: &str = "OTTLA_CHAOS_CLUSTER";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -38,7 +42,8 @@ Examples:
   ottla run --set num.partitions=3 -- sh -c 'echo hello | ottla produce greetings && ottla consume greetings'
 
 The command finds the addresses of the brokers in the variable OTTLA_BOOTSTRAP. When it ends, so do the cluster and all
-processes that the command has left. The exit code is that of the command, or 128 plus the signal that ended it.";
+processes that the command has left. The exit code is that of the command, or 128 plus the signal that ended it.
+With --chaos it is 1 if the command has succeeded without any request to the cluster.";
 
 /// Run a command beside a temporary broker or cluster, for the tests of an application
 #[derive(clap::Args)]
@@ -93,8 +98,12 @@ pub async fn run(mut args: RunArgs, log_levels: LogLevels) -> Result<(), Command
     let mut signals = EndingSignals::listen()?;
     let mut cluster = TemporaryCluster::start(&plan, &mut signals).await?;
     let mut command = launcher.command(&args.command);
-    name_cluster(&mut command, &cluster, &plan, &args.variable);
-    name_registry(&mut command, &cluster, &plan, &args.registry_variable);
+    name_cluster(&mut command, &cluster, &args.variable);
+    name_registry(&mut command, &cluster, &args.registry_variable);
+    if args.chaos.is_some() {
+        command.env(CHAOS_VARIABLE, cluster.description().to_string());
+    }
+
     let report = args.chaos.map(ChaosReport::new);
     let chaos = report.as_ref().zip(cluster.injector()).map(|(report, injector)| report.begin(injector));
     let chaos = async {
@@ -108,7 +117,9 @@ pub async fn run(mut args: RunArgs, log_levels: LogLevels) -> Result<(), Command
         never = chaos => match never {},
         never = serve_forever(&mut cluster) => match never {},
     };
-    report.inspect(ChaosReport::end);
+    let has_had_client = cluster.injector().is_some_and(|injector| injector.has_had_client());
+    let code = code.map(|code| report.map_or(code, |report| report.end(code, has_had_client)));
+
     if let Err(error) = cluster.stop().await {
         // The exit code stays that of the command.
         tracing::error!("{error}");
@@ -118,19 +129,23 @@ pub async fn run(mut args: RunArgs, log_levels: LogLevels) -> Result<(), Command
 }
 
 /// Gives `command` the addresses of `cluster`, also in `variables`, with its login and its route for faults.
-fn name_cluster(command: &mut Command, cluster: &TemporaryCluster, plan: &ClusterPlan, variables: &[String]) {
+fn name_cluster(command: &mut Command, cluster: &TemporaryCluster, variables: &[String]) {
     // These would make commands of `ottla` log in as they do at another cluster, or ask that for faults.
-    command.env_remove("OTTLA_PROFILE").env_remove("OTTLA_USER").env_remove(fault::URL_VARIABLE);
+    command
+        .env_remove("OTTLA_PROFILE")
+        .env_remove("OTTLA_USER")
+        .env_remove(fault::URL_VARIABLE)
+        .env_remove(CHAOS_VARIABLE);
     command
         .envs(variables.iter().map(String::as_str).chain(["OTTLA_BOOTSTRAP"]).map(|name| (name, cluster.bootstrap())));
     command.envs(cluster.faults_url().map(|url| (fault::URL_VARIABLE, url)));
-    if let Some(login) = &plan.options.login {
+    if let Some(login) = cluster.client_login() {
         command.env("OTTLA_USER", &login.user).env("OTTLA_PASSWORD", login.password.reveal());
     }
 }
 
 /// Gives `command` the URL of the console and its schema registry, also in `variables`.
-fn name_registry(command: &mut Command, cluster: &TemporaryCluster, plan: &ClusterPlan, variables: &[String]) {
+fn name_registry(command: &mut Command, cluster: &TemporaryCluster, variables: &[String]) {
     // The schemas of a test must not reach another registry.
     let registry_variables = || variables.iter().map(String::as_str).chain([registry::URL_VARIABLE]);
     for name in registry_variables().chain(registry::LOGIN_VARIABLES) {
@@ -138,7 +153,7 @@ fn name_registry(command: &mut Command, cluster: &TemporaryCluster, plan: &Clust
     }
     let Some(url) = cluster.console_url() else { return };
     command.envs(registry_variables().chain(["OTTLA_CONSOLE_URL"]).map(|name| (name, url)));
-    if let Some(login) = &plan.options.login {
+    if let Some(login) = cluster.client_login() {
         command.envs(registry::LOGIN_VARIABLES.into_iter().zip([login.user.as_str(), login.password.reveal()]));
     }
     // Standard output belongs to the command. A closed stderr must not keep the command from running.

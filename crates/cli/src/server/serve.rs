@@ -246,7 +246,9 @@ pub async fn run(
         return temporary::serve(plan, args.stop_with_stdin).await;
     }
     if args.temporary_cluster.is_used() || args.stop_with_stdin {
-        return Err(CommandError::usage("--nodes, --seed, --apply, --faults and --stop-with-stdin need --temporary"));
+        return Err(CommandError::usage(
+            "--nodes, --seed, --apply, --client-user, --faults and --stop-with-stdin need --temporary",
+        ));
     }
     // Before the start, which may recover logs for a long time, so that no signal is missed.
     let mut signals = SignalListener::listen()?;

@@ -14,7 +14,6 @@ pub mod signals;
 use std::io::{self, Write};
 
 use commands::command_error::CommandError;
-use serde_json::json;
 use tokio::sync::oneshot;
 
 use crate::server::node_errors;
@@ -27,7 +26,7 @@ pub async fn serve(plan: ClusterPlan, stops_with_stdin: bool) -> Result<(), Comm
     let mut signals = EndingSignals::listen()?;
     let mut cluster = TemporaryCluster::start(&plan, &mut signals).await?;
     let served = async {
-        print_ready_line(&cluster, &plan)?;
+        print_ready_line(&cluster)?;
         tokio::select! {
             _ = signals.next() => Ok(()),
             () = end_of_stdin(), if stops_with_stdin => Ok(()),
@@ -38,21 +37,9 @@ pub async fn serve(plan: ClusterPlan, stops_with_stdin: bool) -> Result<(), Comm
     served.and(cluster.stop().await)
 }
 
-fn print_ready_line(cluster: &TemporaryCluster, plan: &ClusterPlan) -> io::Result<()> {
-    let login = plan.options.login.as_ref();
-    let line = json!({
-        "bootstrap": cluster.bootstrap(),
-        "console": cluster.console_url(),
-        "data": host::absolute(cluster.data_dir()),
-        "faults": cluster.faults_url(),
-        "metrics": cluster.metrics_address().map(|address| address.to_string()),
-        "password": login.map(|login| login.password.reveal()),
-        "pid": std::process::id(),
-        "schema_registry": cluster.console_url(),
-        "user": login.map(|login| &login.user),
-    });
+fn print_ready_line(cluster: &TemporaryCluster) -> io::Result<()> {
     let mut stdout = io::stdout();
-    writeln!(stdout, "{line}")?;
+    writeln!(stdout, "{}", cluster.description())?;
     stdout.flush()
 }
 

@@ -13,6 +13,17 @@ use crate::{Image, Partition, Refusal, Topic};
 const THROTTLED_REPLICAS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
+/// The place at which the copy of one partition ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CopyEnd {
+    /// The copy has all stable records.
+    All,
+    /// The copy ends before the first batch that has a later timestamp.
+    Time(Timestamp),
+    /// The copy ends at this offset, which is the first one of a batch.
+    Offset(Offset),
+}
+
 /// Checks that all nodes of the cluster take part in undelete and fork.
 ///
 /// # Errors

@@ -2,7 +2,7 @@
 //!
 //! A rule is the config `ottla.topic.rule.NAME` of all brokers, and its message is `ottla.topic.rule.NAME.message`.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 pub use config_types::keys::TOPIC_RULE as PREFIX;
 use config_types::keys::VALIDATION_DEFAULTS;
@@ -76,6 +76,11 @@ impl TopicRule {
         }
     }
 
+    /// Returns the condition.
+    pub fn condition(&self) -> &CheckedExpression {
+        &self.condition
+    }
+
     /// Returns the rule's name and message if `topic` breaks it for `user`, the name without `User:`. A condition that
     /// fails, as for a missing config, counts as broken, and the text says why.
     pub fn violation(&self, user: &str, topic: &TopicFacts) -> Option<String> {
@@ -96,7 +101,7 @@ const FIELDS: [&str; 4] = ["name", "partitions", "replication_factor", "configs"
 impl TopicFacts {
     fn value(&self) -> Value {
         let configs = VALIDATION_DEFAULTS.into_iter().chain(self.configs.iter().map(|(key, value)| (&**key, &**value)));
-        let configs: HashMap<&str, Value> = configs.map(|(key, value)| (key, typed(value))).collect();
+        let configs: HashMap<&str, Value> = configs.map(|(key, value)| (key, config_value(key, value))).collect();
         let count = |count: usize| Value::Int(count as i64);
         let values =
             [self.name.as_str().into(), count(self.partitions), count(self.replication_factor), configs.into()];
@@ -104,12 +109,25 @@ impl TopicFacts {
     }
 }
 
-/// Returns the value of a config as the number, the Boolean or the text that it spells.
-fn typed(text: &str) -> Value {
+/// Returns the value of the config `key` as a rule sees it: a number, a Boolean or a text, in one form for all
+/// spellings. A list has its entries sorted, each once, and no spaces.
+pub fn config_value(key: &str, text: &str) -> Value {
     let text = text.trim();
-    let decimal = || text.parse().ok().filter(|number: &f64| number.is_finite()).map(Value::Float);
-    let flag = || text.to_ascii_lowercase().parse().ok().map(Value::Bool);
-    text.parse().ok().map(Value::Int).or_else(decimal).or_else(flag).unwrap_or_else(|| text.into())
+    if let Ok(number) = text.parse::<i64>() {
+        // Each negative size stands for no limit.
+        return Value::Int(if key == "retention.bytes" { number.max(-1) } else { number });
+    }
+    if let Ok(number) = text.parse::<f64>()
+        && number.is_finite()
+    {
+        return Value::Float(number);
+    }
+    if let Ok(flag) = text.to_ascii_lowercase().parse() {
+        return Value::Bool(flag);
+    }
+
+    let entries: BTreeSet<&str> = text.split(',').map(str::trim).filter(|entry| !entry.is_empty()).collect();
+    Vec::from_iter(entries).join(",").into()
 }
 
 #[cfg(test)]
@@ -118,7 +136,8 @@ mod tests {
 
     #[test]
     fn a_rule_holds_is_broken_or_is_refused() {
-        let configs = [("retention.ms", " -1"), ("preallocate", "FALSE"), ("cleanup.policy", "compact"), ("r", "0.5")];
+        let configs =
+            [("retention.ms", " -1"), ("preallocate", "FALSE"), ("cleanup.policy", "compact, compact"), ("r", "0.5")];
         let configs = configs.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
         let topic = TopicFacts { name: "shop.orders".to_owned(), partitions: 50, replication_factor: 1, configs };
         for (condition, expected) in [

@@ -72,6 +72,8 @@ pub struct DeliveryTotals {
     pub abandoned: i64,
     /// The records that were given up after their last delivery.
     pub exhausted: i64,
+    /// The exhausted records that have got no dead letter, because the group has no topic for them.
+    pub dropped: i64,
     /// The records whose dead letters were written.
     pub dead_letters: i64,
 }
@@ -207,6 +209,9 @@ impl SharePartition {
 
     fn give_up(&mut self, run: Run, cause: GiveUpCause) {
         if self.settings.dead_letters.is_none() {
+            if cause == GiveUpCause::DeliveryLimit {
+                self.totals.dropped += run.len();
+            }
             return self.archive(&run);
         }
         let run = Run { state: RunState::GivenUp(cause), ..run };

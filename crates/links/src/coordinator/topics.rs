@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use api::node::random_id;
-use backup::cut::log_offsets;
+use backup::cut::{hidden, log_offsets};
 use client::links::{MIRROR, NAME_TAKEN};
 use client::{
     Acl, AclFilter, Admin, Client, ConfigOrigin, ConfigResource, Isolation, OffsetSpec, Topic, TopicPartition,
@@ -84,6 +84,9 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
         findings.outdated = Some(format!("the ACLs: {error}").into());
     }
     end_start_time(source, selection, &listed).await?;
+    if refreshes {
+        note_hidden_topics(source, &client.admin(), selection).await?;
+    }
     let mirrored: BTreeSet<_> = view.image().links().mirrors_of(source.link.id).map(|one| one.source_id).collect();
     let left_out = selection.left_out(listed.iter().filter(|topic| !mirrored.contains(&topic.id)));
     let progress = source.cx.progress.of(source.link.id);
@@ -94,6 +97,27 @@ pub async fn follow(source: &Source, client: &Client, selection: &Selection, ref
     }
     (report.has_listed_topics, report.skipped, report.left_out) = (true, findings.skipped, left_out);
     (report.outdated, report.ignored_configs) = (findings.outdated, findings.ignored_configs.into_iter().collect());
+    Ok(())
+}
+
+/// Puts the chosen topics that the source's ACLs hide into the report. One with a mirror is a problem of that mirror.
+async fn note_hidden_topics(source: &Source, admin: &Admin, selection: &Selection) -> Result<(), LinkError> {
+    let hidden = match hidden::topics(admin).await {
+        // Other brokers than Kafka's may refuse the list in any way.
+        Err(client::RequestError::Refused(_)) => None,
+        hidden => hidden?,
+    };
+    let lists_all = hidden.is_some() && hidden::lists_all_groups(admin).await.unwrap_or(false);
+
+    let image = source.cx.image();
+    let mirrors: BTreeSet<&str> = image.links().mirrors_of(source.link.id).map(|mirror| &*mirror.name).collect();
+    let chosen =
+        hidden.iter().flatten().filter(|name| selection.has_topic_name(name) && !mirrors.contains(name.as_str()));
+
+    let progress = source.cx.progress.of(source.link.id);
+    let mut report = progress.report.lock();
+    report.hidden_topics = chosen.map(|name| name.as_str().into()).collect();
+    report.lists_all = lists_all;
     Ok(())
 }
 

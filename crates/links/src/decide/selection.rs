@@ -45,24 +45,31 @@ impl Selection {
 
     /// Returns whether `topic` should get a mirror.
     pub fn has_topic(&self, topic: &Topic) -> bool {
-        let name = topic.name.as_str();
+        !topic.is_internal && !topic.partitions.is_empty() && self.has_topic_name(&topic.name)
+    }
+
+    /// Returns whether a topic of applications with this name should get a mirror.
+    pub fn has_topic_name(&self, name: &str) -> bool {
         let is_chosen = name == self.schema_topic || self.topics.is_match(name);
-        is_chosen && self.exception(topic).is_none() && !topic.partitions.is_empty() && !self.excluded.is_match(name)
+        is_chosen && self.exception(name, false).is_none() && !self.excluded.is_match(name)
     }
 
     /// Returns the topics among `listed` that the patterns choose and that get no mirror, each with its kind.
     pub fn left_out<'t>(&self, listed: impl Iterator<Item = &'t Topic>) -> Vec<TopicNote> {
         let matching = listed.filter(|topic| self.topics.is_match(&topic.name) && !self.excluded.is_match(&topic.name));
-        let note =
-            |topic: &Topic| Some(TopicNote { text: self.exception(topic)?.into(), topic: topic.name.as_str().into() });
+        let note = |topic: &Topic| {
+            Some(TopicNote {
+                text: self.exception(&topic.name, topic.is_internal)?.into(),
+                topic: topic.name.as_str().into(),
+            })
+        };
         matching.filter_map(note).collect()
     }
 
-    /// Returns the kind of `topic` if it is not copied even when a pattern matches it.
-    fn exception(&self, topic: &Topic) -> Option<&'static str> {
-        let name = topic.name.as_str();
+    /// Returns the kind of the topic `name` if it is not copied even when a pattern matches it.
+    fn exception(&self, name: &str, is_marked_internal: bool) -> Option<&'static str> {
         let is_kept = name.trim_end_matches(|last: char| last.is_ascii_digit()).ends_with(DIVERGED_SUFFIX);
-        if topic.is_internal || is_internal(name) || name == REMOTE_LOG_METADATA {
+        if is_marked_internal || is_internal(name) || name == REMOTE_LOG_METADATA {
             Some("the brokers' internal topics")
         } else if self.audit_topic.as_deref() == Some(name) {
             // The brokers could not write to a mirror.

@@ -3,6 +3,7 @@
 
 use config::Config;
 use record::Uuid;
+pub use record::topic_name::is_internal_topic as is_internal;
 
 /// The id of the topic `__cluster_metadata`, which no record of the metadata creates.
 pub const METADATA_TOPIC_ID: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
@@ -15,11 +16,6 @@ const TRANSACTIONS: &str = "__transaction_state";
 
 /// The `max.message.bytes` of the schema registry's topic, which is above the largest change of the registry.
 const SCHEMAS_BATCH_BYTES: i32 = 32 << 20;
-
-/// Returns whether only the broker may write to `topic`, such as `__consumer_offsets`.
-pub fn is_internal(topic: &str) -> bool {
-    matches!(topic, OFFSETS | TRANSACTIONS | SHARE_STATE_TOPIC)
-}
 
 /// A topic that the brokers create when a client first needs it, and that gets more replicas as brokers join. Apache
 /// Kafka's topics have the configs that Apache Kafka gives them.

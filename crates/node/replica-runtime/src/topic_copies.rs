@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use host::Clock;
-use metadata::topic_copy::{CutTransaction, LogCut, SourceLog, StagedLog};
+use metadata::topic_copy::{CopyEnd, CutTransaction, LogCut, SourceLog, StagedLog};
 use record::{Offset, PartitionIndex, ProducerEpoch, Timestamp, TopicId, TransactionResult};
 use storage::{LogPrefix, LogSource, LogSummary, ReadError, ReadMode, StageError, StagedContent, StagingTarget};
 use wire::{ErrorCode, KafkaError};
@@ -55,7 +55,7 @@ impl TopicCopies {
         view: &View,
         source: TopicId,
         index: PartitionIndex,
-        until: Option<Timestamp>,
+        end: CopyEnd,
     ) -> Result<SourceLog, KafkaError> {
         // The offset is read before the log is taken, so that the log has all records below it.
         let stable = match view.topic_by_id(source) {
@@ -71,7 +71,7 @@ impl TopicCopies {
         if summary.is_damaged {
             return Err(stage_failure(&StageError::Damaged));
         }
-        let local = describe(&log, &summary, stable, until)
+        let local = describe(&log, &summary, stable, end)
             .map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))?;
         let Some(remote_log) = view.image().remote_logs().of_topic(source) else { return Ok(local) };
         let (start, newest) = match view.topic_by_id(source) {
@@ -172,19 +172,18 @@ impl TopicCopies {
     }
 }
 
-/// Describes the records of `log` below `upper`, and before the first one whose timestamp is later than `until`.
-fn describe(
-    log: &LogSource,
-    summary: &LogSummary,
-    upper: Offset,
-    until: Option<Timestamp>,
-) -> Result<SourceLog, ReadError> {
+/// Describes the records of `log` that lie below `upper` and before `copy_end`.
+fn describe(log: &LogSource, summary: &LogSummary, upper: Offset, copy_end: CopyEnd) -> Result<SourceLog, ReadError> {
     let reader = log.reader();
-    let later = match until.and_then(|until| until.0.checked_add(1)) {
-        Some(later) => reader.offset_for_timestamp(Timestamp(later), upper.min(summary.end))?,
-        None => None,
+    let wanted_end = match copy_end {
+        CopyEnd::All | CopyEnd::Time(Timestamp(i64::MAX)) => upper,
+        CopyEnd::Time(until) => {
+            let first_later = reader.offset_for_timestamp(Timestamp(until.0 + 1), upper.min(summary.end))?;
+            first_later.map_or(upper, |(offset, _)| offset)
+        }
+        CopyEnd::Offset(end) => end.min(upper),
     };
-    let LogPrefix { start, end, last_epoch, transactions } = log.prefix(later.map_or(upper, |(offset, _)| offset))?;
+    let LogPrefix { start, end, last_epoch, transactions } = log.prefix(wanted_end)?;
     let transactions = transactions.into_iter().map(|cut| CutTransaction {
         producer_id: cut.producer_id,
         producer_epoch: cut.producer_epoch.0,

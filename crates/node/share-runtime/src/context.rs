@@ -18,6 +18,7 @@ use share::Now;
 use tokio::runtime::Handle;
 
 use crate::dead_letters::DeadLetterWriter;
+use crate::dropped_jobs::DroppedJobs;
 
 /// The parts of a node that its share partitions use.
 pub struct QueuesContext {
@@ -42,6 +43,8 @@ pub struct QueuesContext {
     pub dead_letters: Arc<DeadLetterWriter>,
     /// The losses of records that this node reports.
     pub losses: Arc<NoticedLosses>,
+    /// The jobs without dead letters that this node reports.
+    pub dropped_jobs: DroppedJobs,
 }
 
 impl QueuesContext {

@@ -9,7 +9,7 @@
 //! - `state_reads` loads the stored state, and reads it again to notice that the group's offsets were reset.
 //! - `lost_records` corrects a stored state after the log has lost its tail.
 //! - `state_writes` applies acknowledgements, and stores all changes.
-//! - `giving_up` has dead letters written.
+//! - `giving_up` has dead letters written, and reports jobs that get none.
 //! - `reports` returns the figures for metrics.
 
 mod acquisition;
@@ -170,6 +170,7 @@ impl HostedSharePartition {
         }
         let result = change(&mut state);
         if state.closed.is_none() {
+            self.report_dropped(&mut state);
             self.start_due_work(&mut state);
         }
         result

@@ -7,6 +7,7 @@
 //! - `waiting` chooses the one fetch that new records wake.
 //! - `discovery` loads the share partitions of groups without workers, for their metrics.
 //! - [`dead_letters`] writes the records that a group gives up to another topic.
+//! - `dropped_jobs` remembers those for which a group has no such topic.
 //!
 //! The order of locks is: a session, the table of share partitions, a share partition, the waiters of its log, its
 //! waiting fetchers, the signal of a session. None is held while a thread blocks or the share coordinator is called.
@@ -15,6 +16,7 @@ mod context;
 mod damage_pause;
 pub mod dead_letters;
 mod discovery;
+mod dropped_jobs;
 mod fetch;
 mod hosted;
 mod sessions;
@@ -30,6 +32,7 @@ use share::{GroupSettings, SessionError};
 use tokio::sync::Notify;
 
 pub use context::QueuesContext;
+pub use dropped_jobs::{DroppedJobs, QueueDrops};
 pub use fetch::{FetchLimits, FetchedPartition, RequestTimers, ShareFetchError};
 pub use hosted::{AcquiredRecords, PendingAcknowledgements, SharePartitionReport};
 use sessions::Sessions;
@@ -97,6 +100,13 @@ impl Queues {
     pub async fn report(&self) -> Vec<SharePartitionReport> {
         self.scraped.notify_one();
         hosted::report(self.partitions.all()).await
+    }
+
+    /// Returns the queues that have dropped jobs lately, and still have no dead-letter topic in `image`.
+    pub fn dropped_jobs(&self, image: &Image) -> Vec<QueueDrops> {
+        let mut recent = self.context.dropped_jobs.recent(self.context.clock.monotonic());
+        recent.retain(|drops| GroupSettings::of(&drops.queue, image, &self.context.settings).dead_letters.is_none());
+        recent
     }
 
     /// Adapts the share partitions to a new view of the cluster: applies the settings of their groups, and drops those

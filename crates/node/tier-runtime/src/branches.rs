@@ -2,7 +2,7 @@
 
 use deletion::Reason;
 use host::Rng;
-use metadata::topic_copy::{ChosenCut, LogCut};
+use metadata::topic_copy::{ChosenCut, CopyEnd, LogCut};
 use record::{LeaderEpoch, Offset, Timestamp};
 use tier::{Branch, Manifest, PartitionObjects, Place, TierError};
 
@@ -29,12 +29,7 @@ pub struct RemoteCut {
 
 impl NewBranch<'_> {
     /// Plans the fork that the leader has `chosen` by its local log. Writes its manifest if the store has all of it.
-    pub fn plan_fork(
-        &self,
-        chosen: &ChosenCut,
-        until: Option<Timestamp>,
-        is_dry_run: bool,
-    ) -> Result<RemoteCut, TierError> {
+    pub fn plan_fork(&self, chosen: &ChosenCut, copy_end: CopyEnd, is_dry_run: bool) -> Result<RemoteCut, TierError> {
         if !is_dry_run {
             Branch::hold(self.objects, self.source)?;
         }
@@ -43,7 +38,11 @@ impl NewBranch<'_> {
         if branch.manifest.end < chosen.log.start {
             return Err(TierError::local("the leader has not written the manifest yet; try again"));
         }
-        let earlier_end = until.map(|until| branch.first_batch_after(until)).transpose()?.flatten();
+        let earlier_end = match copy_end {
+            CopyEnd::Time(until) => branch.first_batch_after(until)?,
+            CopyEnd::Offset(end) if end < chosen.log.start => Some(end.max(branch.manifest.start)),
+            CopyEnd::Offset(_) | CopyEnd::All => None,
+        };
         branch.truncate(earlier_end.unwrap_or(cut.end))?;
         let is_all = earlier_end.is_some() || cut.end == chosen.log.start;
         if is_all && !is_dry_run {

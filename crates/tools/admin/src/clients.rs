@@ -34,11 +34,6 @@ pub fn failure(failure: &ConnectionFailure) -> String {
     }
 }
 
-/// Returns the name of a user without the `User:` with which ACLs and the audit log show it.
-pub fn user_name(text: &str) -> &str {
-    text.strip_prefix("User:").unwrap_or(text)
-}
-
 /// The conditions that a refusal must meet, all together. The default matches all refusals.
 #[derive(Default)]
 pub struct RefusalFilter {

@@ -1,5 +1,9 @@
-//! Parsers for times and durations in arguments, in the formats of Kafka's tools and in shorter ones.
+//! The parsers for times, durations and sizes in options and forms, in the formats of Kafka's tools and in shorter ones.
 
+use std::time::Duration;
+
+use client::Timestamp;
+use config::units;
 use host::Clock;
 use time::OffsetDateTime;
 use time::format_description::BorrowedFormatItem;
@@ -29,9 +33,38 @@ pub fn parse(text: &str) -> Result<i64, InvalidInput> {
     })
 }
 
-/// Parses a time like [`parse`], or `-` and a duration before now, such as `-1h`.
-pub fn parse_or_ago(text: &str) -> Result<i64, InvalidInput> {
-    text.strip_prefix('-').map_or_else(|| parse(text), |ago| Ok(before(Clock::real().now_ms(), parse_duration(ago)?)))
+/// Parses the time in an option or a form: a time as for [`parse`], or a duration before now, such as `-1h` or `1h`.
+///
+/// # Errors
+/// The text is neither, or has seconds since 1970 in place of milliseconds.
+pub fn parse_time(text: &str) -> Result<Timestamp, InvalidInput> {
+    let text = text.trim();
+    let now_ms = Clock::real().now_ms();
+    if let Some(ago) = text.strip_prefix('-') {
+        return Ok(Timestamp(before(now_ms, parse_duration(ago)?)));
+    }
+    if text != "0"
+        && let Some(ago_ms) = units::duration_ms(text)
+    {
+        return Ok(Timestamp(before(now_ms, ago_ms)));
+    }
+
+    let ms = parse(text)?;
+    if text.starts_with('@') && is_recent_as_seconds(ms) {
+        return Err(InvalidInput::new(format!(
+            "@ takes milliseconds, so {text} is in 1970; you probably mean {text}000"
+        )));
+    }
+    Ok(Timestamp(ms))
+}
+
+/// Returns whether `number` is a time from 2001 to a year from now if it is read as seconds since 1970. As
+/// milliseconds, it is one in January 1970.
+pub fn is_recent_as_seconds(number: i64) -> bool {
+    const SEPTEMBER_2001: i64 = 1_000_000_000;
+    const YEAR: i64 = 366 * 24 * 60 * 60;
+    // Most numbers need no clock.
+    (SEPTEMBER_2001..10 * SEPTEMBER_2001).contains(&number) && number <= Clock::real().now_ms() / 1_000 + YEAR
 }
 
 /// Parses a date with an optional time, such as `2026-11-21T14:02:00.500+01:00`, and returns it in milliseconds
@@ -50,43 +83,23 @@ pub fn before(now_ms: i64, ago_ms: i64) -> i64 {
     now_ms.saturating_sub(ago_ms).max(0)
 }
 
-/// Parses a duration such as `90s`, `15m`, `2h`, `7d`, or `P1DT2H30M` as in Kafka's tools, and returns it in
-/// milliseconds.
+/// Parses a duration such as `90s`, `1h 30m`, `7d`, or `P1DT2H30M` as in Kafka's tools, and returns it in milliseconds.
 pub fn parse_duration(text: &str) -> Result<i64, InvalidInput> {
-    let parsed = if text.starts_with('P') { iso_duration(text) } else { short_duration(text) };
+    let parsed = units::duration_ms(text.trim());
     parsed.ok_or_else(|| InvalidInput::new("a duration such as 90s, 15m, 2h, 7d or P1DT2H30M is expected"))
 }
 
-fn short_duration(text: &str) -> Option<i64> {
-    let (amount, unit) = text.split_at(text.find(|letter: char| !letter.is_ascii_digit())?);
-    let unit = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        _ => return None,
-    };
-    amount.parse::<i64>().ok()?.checked_mul(unit)
+/// Parses a duration like [`parse_duration`], or a plain number of times `unit`.
+pub fn parse_duration_or_count(text: &str, unit: Duration) -> Result<Duration, InvalidInput> {
+    match text.trim().parse::<u32>() {
+        Ok(count) => Ok(unit * count),
+        Err(_) => parse_duration(text).map(|ms| Duration::from_millis(ms.unsigned_abs())),
+    }
 }
 
-fn iso_duration(text: &str) -> Option<i64> {
-    let (date, time) = text.strip_prefix('P')?.split_once('T').unwrap_or((&text[1..], ""));
-    let units = [(date, 'D', 86_400_000.0), (time, 'H', 3_600_000.0), (time, 'M', 60_000.0), (time, 'S', 1_000.0)];
-    let (mut rest, mut part, mut ms, mut any) = (date, date, 0.0, false);
-    for (of, letter, unit) in units {
-        if !std::ptr::eq(of, part) {
-            if !rest.is_empty() {
-                return None;
-            }
-            (rest, part) = (of, of);
-        }
-        if let Some((amount, behind)) = rest.split_once(letter) {
-            ms += amount.parse::<f64>().ok().filter(|amount| amount.is_finite() && *amount >= 0.0)? * unit;
-            (rest, any) = (behind, true);
-        }
-    }
-    (any && rest.is_empty() && ms < 9e15).then_some(ms as i64)
+/// Parses a size such as `512`, `10MB` or `1.5GiB`, and returns it in bytes.
+pub fn parse_size(text: &str) -> Result<i64, InvalidInput> {
+    units::size_bytes(text.trim()).ok_or_else(|| InvalidInput::new("a size such as 512, 10MB or 1.5GiB is expected"))
 }
 
 #[cfg(test)]
@@ -122,6 +135,17 @@ mod tests {
     }
 
     #[test]
+    fn a_time_in_an_option_may_lie_before_now_and_is_not_in_seconds() {
+        let hour_ago = Clock::real().now_ms() - 3_600_000;
+        for text in ["-1h", "1h", " -PT60M"] {
+            assert!((hour_ago..hour_ago + 600_000).contains(&parse_time(text).unwrap().0), "{text}");
+        }
+        assert_eq!(parse_time("@1700000000000"), Ok(Timestamp(1_700_000_000_000)));
+        assert_eq!(parse_time("@5000"), Ok(Timestamp(5_000)));
+        assert!(parse_time("@1700000000").unwrap_err().to_string().ends_with("@1700000000000"));
+    }
+
+    #[test]
     fn a_part_of_a_time_is_not_enough() {
         for wrong in ["T", "T14", "T14:00:", "T14:00:60", "T14:00+", "T14:00+01:", "T14:00+01:0", "T14:00Z+01", "Z"] {
             assert!(parse(&format!("2024-01-01{wrong}")).is_err(), "{wrong}");
@@ -143,6 +167,7 @@ mod tests {
             ("2h", 7_200_000),
             ("7d", 604_800_000),
             ("250ms", 250),
+            ("1h 30m", 5_400_000),
             ("PT0.5S", 500),
             ("P1DT2H30M", 95_400_000),
             ("P1D", 86_400_000),
@@ -150,7 +175,7 @@ mod tests {
         for (text, ms) in cases {
             assert_eq!(parse_duration(text), Ok(ms), "{text}");
         }
-        for wrong in ["", "5", "h", "P", "PT", "P1H", "PT1D", "-5s", "1w", "PT1S2H"] {
+        for wrong in ["", "5", "h", "P", "PT", "P1H", "PT1D", "-5s", "1M", "PT1S2H"] {
             assert!(parse_duration(wrong).is_err(), "{wrong}");
         }
     }

@@ -7,8 +7,7 @@ use metadata::events::users_first;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::invalid_input::InvalidInput;
-use crate::{datetime, formatting};
+use crate::formatting;
 
 /// The largest number of topics or partitions that a sentence names.
 const NAMES_MAX: usize = 8;
@@ -61,12 +60,4 @@ pub fn sentence(event: &ClusterEvent) -> String {
 /// Returns the remark that `node` may have dropped events from before `time`.
 pub fn kept_since(node: BrokerId, time: Timestamp) -> String {
     format!("node {node} has no room for events from before {}", formatting::time(time))
-}
-
-/// Parses a time, or a duration that ends at `now`, such as `1h`.
-pub fn parse_moment(text: &str, now: Timestamp) -> Result<Timestamp, InvalidInput> {
-    let text = text.strip_prefix('-').unwrap_or(text);
-    let is_time = text.starts_with('@') || text.contains('-');
-    let ms = if is_time { datetime::parse(text)? } else { now.0.saturating_sub(datetime::parse_duration(text)?) };
-    Ok(Timestamp(ms))
 }

@@ -1,6 +1,7 @@
 //! Changes of groups: the checks before them, the plan of an offset reset, and the requests that carry them out.
 
 mod change_error;
+pub mod new_queue;
 pub mod removal;
 pub mod reset;
 pub mod reset_plan;

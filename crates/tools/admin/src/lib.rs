@@ -21,6 +21,8 @@ pub mod links;
 pub mod min_isr_warning;
 pub mod moves;
 pub mod records;
+pub mod results;
 pub mod schemas;
+pub mod time_cut;
 pub mod topics;
 pub mod transactions;

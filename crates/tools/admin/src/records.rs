@@ -9,5 +9,6 @@ pub mod json;
 pub mod json_input;
 pub mod key_deletion;
 pub mod latest;
+pub mod split_keys;
 pub mod start_position;
 pub mod undecodable;

@@ -4,6 +4,8 @@ pub mod adoption;
 pub mod configs;
 pub mod copy;
 pub mod deletion;
+pub mod fork_end;
+pub mod internal;
 pub mod registry_topic;
 pub mod replication;
 pub mod rules;

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use admin::access::{acls, quotas};
 use admin::escape::on_one_line;
+use admin::results::ItemResult;
 use client::{Acl, Operation, Pattern, Permission, QuotaOwner, ResourceType};
 use serde_json::{Value, json};
 
@@ -17,9 +18,35 @@ use crate::wanted::{Location, Settings, Wanted, WantedTopic};
 pub struct Drift {
     /// The entry that owns it, or else the one to which it was added.
     pub location: Location,
-    /// `true` if a file owns it.
-    pub is_owned: bool,
+    /// Its relation to the files.
+    pub scope: Scope,
     pub(crate) surplus: Surplus,
+}
+
+/// The relation to the files of something that they don't have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// The files own the thing.
+    Owned,
+    /// The thing was added to an entry that the files list but don't own. Other files may have it.
+    Added,
+    /// The ACL applies to owned names and to others, and gives more to everybody or to a principal of the files.
+    Opening,
+    /// The ACL applies to owned names and to others, and is for somebody else.
+    Wider,
+    /// The files own the ACL, but a running link may have copied it.
+    Linked,
+}
+
+impl Scope {
+    /// Returns the reason why the thing stays although it concerns owned names; `None` for the other scopes.
+    fn reason_to_stay(self) -> Option<&'static str> {
+        match self {
+            Scope::Opening | Scope::Wider => Some("it reaches beyond what the files own"),
+            Scope::Linked => Some("a running link may have copied it"),
+            Scope::Owned | Scope::Added => None,
+        }
+    }
 }
 
 /// A thing in a cluster. A config or a limit has the name of its holder, and its key.
@@ -37,7 +64,19 @@ pub(crate) enum Surplus {
 impl Drift {
     /// Returns whether `ottla apply` removes it. A topic or a user goes only by `delete: true`.
     pub(crate) fn is_pruned(&self) -> bool {
-        self.is_owned && !matches!(self.surplus, Surplus::Topic(_) | Surplus::User(_))
+        self.scope == Scope::Owned && !matches!(self.surplus, Surplus::Topic(_) | Surplus::User(_))
+    }
+
+    /// Returns whether the thing makes the cluster differ from the files. The others are only named.
+    pub fn is_difference(&self) -> bool {
+        matches!(self.scope, Scope::Owned | Scope::Added | Scope::Opening)
+    }
+
+    /// Returns the result of a check for the thing.
+    pub fn result(&self) -> ItemResult {
+        let (kind, name, _) = self.words();
+        let left = ItemResult::left(kind, name, self.text());
+        if self.is_difference() { left } else { left.tolerated() }
     }
 
     /// Returns one line for people.
@@ -48,7 +87,9 @@ impl Drift {
             (kind, name, Some(key)) => format!("`{key}` of {kind} `{name}`"),
             (kind, name, None) => format!("{kind} `{name}`"),
         };
-        on_one_line(&format!("not in the files: {thing}")).into_owned()
+        let label = if self.is_difference() { "not in the files" } else { "not in the files, and no drift" };
+        let reason = self.scope.reason_to_stay().map(|reason| format!("; it stays, because {reason}"));
+        on_one_line(&format!("{label}: {thing}{}", reason.unwrap_or_default())).into_owned()
     }
 
     /// Returns the line for scripts, which has the fields of a change.
@@ -56,9 +97,10 @@ impl Drift {
         let (kind, name, key) = self.words();
         let values = Vec::from_iter(key.map(|key| json!({ "key": key })));
         let location = self.location.to_string();
+        let status = if self.is_difference() { "drift" } else { "stays" };
         json!({
-            "status": "drift", "action": "none", "kind": kind, "name": name, "location": location, "values": values,
-            "needs": [],
+            "status": status, "action": "none", "kind": kind, "name": name, "location": location, "values": values,
+            "needs": [], "reason": self.scope.reason_to_stay(),
         })
     }
 
@@ -80,7 +122,8 @@ impl Drift {
 pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
     let mut found = Vec::new();
     let mut add = |owner: Option<&Location>, entry: Option<&Location>, surplus| {
-        let drift = |at: &Location| Drift { location: at.clone(), is_owned: owner.is_some(), surplus };
+        let scope = if owner.is_some() { Scope::Owned } else { Scope::Added };
+        let drift = |at: &Location| Drift { location: at.clone(), scope, surplus };
         found.extend(owner.or(entry).map(drift));
     };
     let owns = &wanted.owns;
@@ -102,10 +145,6 @@ pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
             add(owns.of(Kind::Group, name), entry, Surplus::GroupConfig(name.clone(), key.clone()));
         }
     }
-    let (named, copied) = (NamedByAcls::new(wanted), copied_by_links(state));
-    for acl in state.acls.iter().flatten().filter(|acl| !wanted.acls.contains_key(*acl) && !copied.contains(acl)) {
-        add(owns.of_acl(acl), named.entry_for(acl), Surplus::Acl(acl.clone()));
-    }
     for (owner, limits) in &state.quotas {
         let (entry, settings) = wanted.quotas.get(owner).map(|(entry, settings)| (entry, settings)).unzip();
         for key in limits.keys().filter(|key| settings.is_none_or(|settings| !settings.contains_key(*key))) {
@@ -114,6 +153,33 @@ pub(crate) fn find(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
     }
     for name in state.topic_rules.iter().flat_map(rule_names).filter(|name| !wanted.topic_rules.contains_key(*name)) {
         add(owns.of_cluster(), None, Surplus::TopicRule(name.to_owned()));
+    }
+    found.extend(surplus_acls(wanted, state));
+    found
+}
+
+/// Returns the ACLs that the files lack, as far as they concern names that the files own or list.
+fn surplus_acls(wanted: &Wanted, state: &ClusterState) -> Vec<Drift> {
+    let named = NamedByAcls::new(wanted);
+    let copied = copied_by_links(state);
+    let mut found = Vec::new();
+    for acl in state.acls.iter().flatten().filter(|acl| !wanted.acls.contains_key(*acl)) {
+        let is_copied = copied.contains(acl);
+        let entry = named.entry_for(acl).filter(|_| !is_copied);
+        let opens_topics = &*acl.principal == acls::EVERYBODY
+            && acl.permission == Permission::Allow
+            && acl.resource_type == ResourceType::Topic;
+
+        let (location, scope) = match (wanted.owns.of_acl(acl), wanted.owns.reached_by(acl), entry) {
+            (Some(owner), _, _) if is_copied => (owner, Scope::Linked),
+            (Some(owner), _, _) => (owner, Scope::Owned),
+            (None, Some(_), Some(entry)) => (entry, Scope::Opening),
+            (None, Some(owner), None) if opens_topics => (owner, Scope::Opening),
+            (None, Some(owner), None) => (owner, Scope::Wider),
+            (None, None, Some(entry)) => (entry, Scope::Added),
+            (None, None, None) => continue,
+        };
+        found.push(Drift { location: location.clone(), scope, surplus: Surplus::Acl(acl.clone()) });
     }
     found
 }

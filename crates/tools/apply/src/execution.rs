@@ -1,15 +1,17 @@
 //! Lets the brokers validate the changes of a plan, and makes them.
 //!
 //! Kafka has no transaction over several changes. The execution ends with the first request that has a failure, and
-//! undoes nothing: another run plans the rest.
+//! undoes nothing: another run plans the rest. The exception is a rule for topics that refuses a change of the plan.
+//! Only the new rule can validate that change, so the rule changes first, and returns if the validation then fails.
 
 mod batch;
 
 use std::cell::Cell;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 use admin::access::users;
+use admin::topics::rules;
 use client::{Admin, ErrorCode, Operation, Password, Refusal, RequestError, ScramUser};
 use tokio::time::{Instant, sleep};
 
@@ -63,6 +65,8 @@ pub struct Execution<'p> {
     changes: &'p [Change],
     /// The indexes of the changes in each request.
     batches: Vec<Vec<usize>>,
+    /// The indexes of the changes of rules that go before all others.
+    early_rules: BTreeSet<usize>,
     passwords: HashMap<String, Password>,
     /// The users with their credentials; empty unless one is to be deleted.
     users: HashMap<String, ScramUser>,
@@ -102,14 +106,78 @@ impl<'p> Execution<'p> {
             |index| matches!(&changes[*index].action, Action::DeleteTopic(name, _) if doubtful.contains(name)),
         );
         let batches = [batch::split(changes, first), batch::split(changes, rest)].concat();
-        Ok(Execution { admin, changes, batches, passwords, users, is_stopped: Cell::new(false) })
+        Ok(Execution {
+            admin,
+            changes,
+            batches,
+            early_rules: BTreeSet::new(),
+            passwords,
+            users,
+            is_stopped: Cell::new(false),
+        })
     }
 
-    /// Returns all changes that the brokers would refuse, as far as they can tell. Changes nothing.
+    /// Returns all changes that the brokers would refuse, as far as they can tell. Changes nothing. A refusal by a rule
+    /// that the plan changes doesn't count: that rule then changes first.
     ///
     /// # Errors
     /// The broker did not respond.
-    pub async fn validate(&self) -> Result<Failures, RequestError> {
+    pub async fn validate(&mut self) -> Result<Failures, RequestError> {
+        let mut failures = Failures::new();
+        for (location, error) in self.refusals().await? {
+            let refusing: Vec<usize> =
+                (0..self.changes.len()).filter(|index| self.has_refused(*index, &error)).collect();
+            if refusing.is_empty() {
+                failures.push((location, error));
+            }
+            self.early_rules.extend(refusing);
+        }
+        Ok(failures)
+    }
+
+    /// Returns whether some changes can be validated only after a rule has changed.
+    pub fn changes_rules_first(&self) -> bool {
+        !self.early_rules.is_empty()
+    }
+
+    /// Returns whether the change at `index` is that of a rule which `error` names.
+    fn has_refused(&self, index: usize, error: &RequestError) -> bool {
+        matches!(&self.changes[index].action, Action::AlterRule(name, _) if rules::is_refusal_by(error, name))
+    }
+
+    /// Changes the early rules, and validates the plan under them. If that fails, puts the old rules back.
+    async fn change_early_rules(&self, statuses: &mut [Status]) -> Failures {
+        let Some(&first) = self.early_rules.first() else { return Failures::new() };
+        let location = &self.changes[first].location;
+        let old_rules = match rules::configs(self.admin).await {
+            Ok(old_rules) => old_rules,
+            Err(error) => return vec![(location.clone(), error)],
+        };
+
+        let mut failures = Failures::new();
+        for &index in &self.early_rules {
+            failures.extend(self.attempt(&[index], statuses, false).await);
+        }
+        if failures.is_empty() {
+            failures = self.refusals().await.unwrap_or_else(|error| vec![(location.clone(), error)]);
+        }
+        if failures.is_empty() {
+            return failures;
+        }
+
+        for &index in &self.early_rules {
+            let Change { action: Action::AlterRule(_, configs), location, .. } = &self.changes[index] else { continue };
+            let old: Vec<_> = configs.iter().map(|(key, _)| (key.clone(), old_rules.get(key).cloned())).collect();
+            match self.admin.alter_configs(&client::ConfigResource::AllBrokers, &old).await {
+                Ok(()) if statuses[index] == Status::Done => statuses[index] = Status::Planned,
+                Ok(()) => {}
+                Err(error) => failures.push((location.clone(), error)),
+            }
+        }
+        failures
+    }
+
+    async fn refusals(&self) -> Result<Failures, RequestError> {
         let new_topics = self.changes.iter().filter(|change| matches!(change.action, Action::CreateTopic(_)));
         let new_topics: HashSet<String> = new_topics.map(|change| change.action.name()).collect();
         let mut failures = self.validate_users().await?;
@@ -152,7 +220,13 @@ impl<'p> Execution<'p> {
     /// Makes the changes. `statuses` has an entry for each, which is true at any time: the future may be dropped.
     /// Calls `on_throttle` whenever changes must wait for the quota `controller_mutation_rate` (KIP-599).
     pub async fn run(&self, statuses: &mut [Status], on_throttle: impl Fn()) -> Failures {
-        for batch in &self.batches {
+        let failures = self.change_early_rules(statuses).await;
+        if !failures.is_empty() {
+            return failures;
+        }
+
+        // Each rule has a batch of its own.
+        for batch in self.batches.iter().filter(|batch| !self.early_rules.contains(&batch[0])) {
             let (mut waiting, mut last_progress) = (batch.clone(), Instant::now());
             while !waiting.is_empty() && !self.is_stopped() {
                 let failures = self.attempt(&waiting, statuses, last_progress.elapsed() < THROTTLED_MAX).await;

@@ -8,14 +8,14 @@ mod yaml;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use admin::access::names::{self, NameKind, Reach, user_name};
 use admin::access::{acls, quotas};
-use admin::topics::rules::TopicRule;
+use admin::topics::rules;
 use client::{Acl, Operation, Pattern, Permission, ResourceType};
 use config::text_encoding::{decode_with_comments, is_hash_comment};
-use record::topic_name::check_topic_name;
+use record::topic_name::{check_topic_name, is_internal_topic};
 
 use crate::config_values::{self, MARKS, rule_keys};
-use crate::listing::INTERNAL_TOPICS;
 use crate::ownership::{Claim, Kind};
 use crate::wanted::{FileError, Location, PasswordSource, Rule, Settings, Wanted, WantedTopic, WantedUser};
 use yaml::{Content, Node};
@@ -60,16 +60,17 @@ pub fn read(wanted: &mut Wanted, path: &Path, bytes: &[u8]) -> Result<(), FileEr
 }
 
 fn claim(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
-    entry.check_keys(&["topic", "group", "user", "cluster", "prefix"])?;
+    entry.check_keys(&["topic", "group", "user", "cluster", "prefix", "verbatim"])?;
     let mut claims = Vec::from_iter(entry.flag("cluster")?.then_some(Claim::Cluster));
-    let claim = if entry.flag("prefix")? { Claim::Prefix } else { Claim::Name };
+    let is_prefix = entry.flag("prefix")?;
     for (key, kind) in [("topic", Kind::Topic), ("group", Kind::Group), ("user", Kind::User)] {
         for node in entry.field(key).map(Node::one_or_many).unwrap_or_default() {
-            // Such a file would own nothing, and its check would always pass.
-            if name(node)?.ends_with('*') {
-                return Err(node.location.error("`*` is no wildcard here; use `prefix: true` or `cluster: true`"));
-            }
-            claims.push(claim(kind, name(node)?.to_owned()));
+            let name = if entry.flag("verbatim")? { name(node)? } else { owned_name(node, kind, is_prefix)? };
+            claims.push(if is_prefix {
+                Claim::Prefix(kind, name.to_owned())
+            } else {
+                Claim::Name(kind, name.to_owned())
+            });
         }
     }
     if claims.is_empty() {
@@ -79,11 +80,28 @@ fn claim(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     Ok(())
 }
 
+/// Returns the name in an entry of `owns`. Refuses one that would own nothing, because its check would always pass.
+fn owned_name(node: &Node, kind: Kind, is_prefix: bool) -> Result<&str, FileError> {
+    let text = name(node)?;
+    if text.ends_with('*') {
+        return Err(node.location.error("`*` is no wildcard here; use `prefix: true` or `cluster: true`"));
+    }
+
+    let (name_kind, name) = match kind {
+        Kind::Topic => (NameKind::Topic, text),
+        Kind::Group => (NameKind::Group, text),
+        Kind::User => (NameKind::User, user_name(text)),
+    };
+    let reach = if is_prefix { Reach::Prefix } else { Reach::One };
+    names::check(name_kind, name, reach).map_err(|error| node.location.error(error))?;
+    Ok(name)
+}
+
 fn topic(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     entry.check_keys(&["name", "partitions", "replication_factor", "configs", "unset", "delete"])?;
     entry.required("name")?.parse(check_topic_name)?;
     let name = name(entry.required("name")?)?;
-    if INTERNAL_TOPICS.contains(&name) {
+    if is_internal_topic(name) {
         return Err(entry.location.error(format!("`{name}` is an internal topic, which the cluster manages")));
     }
     let topic = WantedTopic {
@@ -96,7 +114,8 @@ fn topic(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
 
 fn user(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     entry.check_keys(&["name", "password", "delete", "verbatim"])?;
-    let name = name(entry.required("name")?)?;
+    let typed = name(entry.required("name")?)?;
+    let name = if entry.flag("verbatim")? { typed } else { user_name(typed) };
     let user = WantedUser { password: entry.field("password").map(password_source).transpose()? };
     wanted.verbatim.extend(entry.flag("verbatim")?.then(|| Rule::User(name.to_owned())));
     insert(&mut wanted.users, name.to_owned(), entry, (!entry.flag("delete")?).then_some(user))
@@ -181,7 +200,8 @@ fn quota(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     entry.check_keys(&["user", "client_id", "ip", "limits", "unset", "verbatim"])?;
     let [client_id, ip, user] =
         OWNER_KEYS.map(|(key, kind)| entry.field(key).map(Node::text).transpose().map(|name| (kind, name)));
-    let owner = quotas::owner([client_id?, ip?, user?]);
+    let typed = quotas::owner([client_id?, ip?, user?]);
+    let owner = if entry.flag("verbatim")? { typed } else { quotas::meant(&typed) };
     if owner.properties.is_empty() {
         return Err(entry.location.error("a quota needs `user`, `client_id` or `ip`"));
     }
@@ -209,7 +229,7 @@ fn topic_rule(wanted: &mut Wanted, entry: &Node) -> Result<(), FileError> {
     entry.check_keys(&["name", "check", "message", "delete"])?;
     let (name, mut values) = (name(entry.required("name")?)?, [None, None]);
     if !entry.flag("delete")? {
-        entry.required("check")?.parse(|check| TopicRule::parse(name, check, ""))?;
+        entry.required("check")?.parse(|check| rules::check_new(name, check))?;
         values = [Some(entry.required("check")?.text()?.trim()), entry.field("message").map(Node::text).transpose()?];
     }
     let settings = rule_keys(name).into_iter().zip(values.map(|value| value.map(str::to_owned)));

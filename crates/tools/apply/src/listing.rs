@@ -2,9 +2,8 @@
 
 use admin::access::acls;
 use client::{Admin, ConfigResource, ErrorCode, RequestError, ResourceType};
+use record::topic_name::is_internal_topic;
 
-/// The topics whose partitions and configs the coordinators depend on.
-pub const INTERNAL_TOPICS: [&str; 3] = ["__consumer_offsets", "__share_group_state", "__transaction_state"];
 const FULL_LIST: &str = "the full list needs describe-configs on the cluster, and Ottla or Apache Kafka 4.1";
 
 /// Returns the topics, without the internal ones and that of the schema registry.
@@ -21,7 +20,7 @@ pub async fn topics(admin: &Admin, warnings: &mut Vec<String>) -> Result<Vec<Str
         }
     };
     let registry = admin.schema_registry_topic().await?;
-    names.retain(|name| !INTERNAL_TOPICS.contains(&name.as_str()) && registry.as_ref() != Some(name));
+    names.retain(|name| !is_internal_topic(name) && registry.as_ref() != Some(name));
     Ok(names)
 }
 

@@ -65,6 +65,23 @@ impl Ownership {
         of_resource.or_else(|| self.of_user(acls::short_principal(&acl.principal)))
     }
 
+    /// Returns an entry that owns some of the topics or groups to which `acl` applies.
+    pub fn reached_by(&self, acl: &Acl) -> Option<&Location> {
+        let kind = match acl.resource_type {
+            ResourceType::Topic => Kind::Topic,
+            ResourceType::Group => Kind::Group,
+            _ => return None,
+        };
+        self.find(|claim| match claim {
+            Claim::Cluster => true,
+            Claim::Name(owned_kind, _) | Claim::Prefix(owned_kind, _) if *owned_kind != kind => false,
+            Claim::Name(_, owned) | Claim::Prefix(_, owned) => match acl.pattern {
+                Pattern::Prefixed => owned.starts_with(&*acl.resource_name),
+                _ => acl.is_for_every_name() || **owned == *acl.resource_name,
+            },
+        })
+    }
+
     /// Returns the entry that owns the user of a quota.
     pub fn of_quota(&self, owner: &QuotaOwner) -> Option<&Location> {
         self.of_user(quotas::property(owner, quotas::USER))

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 
 use admin::access::{acls, users};
+use admin::results::{ItemResult, Results};
 use admin::topics::configs::{TopicConfigs, description};
 use client::{Acl, ConfigOrigin, NewTopic, Permission, ResourceType};
 use record::topic_name::collision_form;
@@ -65,6 +66,14 @@ impl Plan {
     /// Returns whether the cluster has all that the files demand. It may have drift all the same.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty() && self.conflicts.is_empty()
+    }
+
+    /// Returns the result of a check: each change and each piece of drift is something that is left.
+    pub fn results(&self) -> Results {
+        let changes =
+            self.changes.iter().map(|change| ItemResult::left("change", change.action.name(), change.title()));
+        let conflicts = self.conflicts.iter().map(|conflict| ItemResult::left("conflict", conflict, conflict));
+        changes.chain(conflicts).chain(self.drift.iter().map(Drift::result)).collect()
     }
 
     fn compare_topics(&mut self, wanted: &Wanted, state: &ClusterState) {
@@ -322,7 +331,7 @@ pub(crate) enum Phase {
     AlterTopics,
     AddPartitions,
     AlterGroups,
-    /// After the topics, which were validated under the rules from before.
+    /// After the topics, which were validated under the rules from before. A rule that refuses one of them goes first.
     Rules,
     /// After the topics and groups, which a new ACL may hide from its author. Denials are added first and removed last,
     /// so that a permission is never without its exceptions.

@@ -41,7 +41,7 @@ pub struct ClusterState {
 #[derive(Debug, Default)]
 pub(crate) struct Linked {
     pub mirrors: BTreeSet<String>,
-    /// The mirrors of the links that copy ACLs.
+    /// The mirrors of the links that copy ACLs, and have not ended.
     pub with_acls: BTreeSet<String>,
     /// The patterns for the groups of the links that run.
     groups: Vec<Regex>,
@@ -217,8 +217,14 @@ impl ClusterState {
         for status in links {
             let mirrors = || status.mirrors.iter().map(|mirror| mirror.mirror.name.to_string());
             self.linked.mirrors.extend(mirrors());
-            self.linked.with_acls.extend(mirrors().filter(|_| status.link.settings.copies_acls));
-            let patterns = status.link.settings.groups.iter().filter(|_| !status.link.state.has_ended());
+            if status.link.state.has_ended() {
+                continue;
+            }
+
+            if status.link.settings.copies_acls {
+                self.linked.with_acls.extend(mirrors());
+            }
+            let patterns = status.link.settings.groups.iter();
             self.linked.groups.extend(patterns.filter_map(|pattern| Regex::new(&format!("^(?:{pattern})$")).ok()));
         }
         Ok(())

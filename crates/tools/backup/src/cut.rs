@@ -14,6 +14,7 @@
 pub mod configs;
 pub mod decisions;
 mod groups;
+pub mod hidden;
 pub mod log_offsets;
 pub mod lost_logs;
 
@@ -51,7 +52,7 @@ pub struct Cut {
     pub unfinished: Vec<String>,
     /// The name of the schema registry's topic, if the cluster has that topic.
     pub schema_topic: Option<String>,
-    /// The wanted groups whose offsets the client may not read. [`Cut::read`] fails instead.
+    /// The wanted groups whose offsets the client may not read.
     pub denied_groups: DeniedGroups,
 }
 
@@ -77,11 +78,7 @@ impl Cut {
     ) -> Result<Cut, BackupError> {
         let schema_topic = schema_topic_name(admin).await?;
         let all: &(dyn Fn(&str) -> bool + Sync) = &|_| true;
-        let cut = Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await?;
-        match cut.denied_groups.first() {
-            Some((_, refusal)) => Err(BackupError::of_part(Part::Offsets)(refusal.clone().into())),
-            None => Ok(cut),
-        }
+        Cut::read_chosen(admin, schema_topic, is_wanted, with_groups.then_some(all)).await
     }
 
     /// Reads a cut like [`Cut::read`], with a known name of the schema registry's topic, and with the offsets of those

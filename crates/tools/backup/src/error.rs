@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use client::{Refusal, RequestError, TopicPartition};
+use client::{Damage, Offset, Refusal, RequestError, TopicPartition};
 use store::StoreError;
 
 use crate::part::Part;
@@ -52,6 +52,9 @@ pub enum BackupError {
         /// The difference from the expected content.
         reason: String,
     },
+    /// The records of the batch at this offset can't be decoded, although its file is as it was written.
+    #[error("the records of the batch at offset {0} can't be read: {1}")]
+    Undecodable(Offset, Damage),
     /// The manifest has the format with this number, which this version doesn't know.
     #[error("the backup has format {0}, which only a later version of Ottla reads")]
     UnknownFormat(u64),

@@ -12,8 +12,12 @@ pub enum Lack {
     Failed(String),
     /// The topic has no copy, because the runs left it out or the copy was pruned.
     LeftOut,
-    /// The cluster may have topics that the user of the latest run may not describe. The name of the topic is empty.
+    /// ACLs may hide topics or groups that the user of the latest run may not even list. The name is empty.
     Hidden,
+    /// The topic has no copy, because the user of the latest run may not describe it.
+    HiddenTopic,
+    /// The name is that of a group which the user of the latest run may not describe.
+    HiddenGroup,
     /// The copy is older than the latest run.
     Stale {
         /// The start time of the last run that read the topic, or the checkpoint of a mirror.
@@ -49,6 +53,8 @@ impl Lack {
             Lack::Failed(_) => "failed",
             Lack::LeftOut => "left_out",
             Lack::Hidden => "hidden",
+            Lack::HiddenTopic => "hidden_topic",
+            Lack::HiddenGroup => "hidden_group",
             Lack::Stale { .. } => "stale",
             Lack::StaleMirror(_) => "stale_mirror",
             Lack::BehindTransaction(_) => "behind_transaction",
@@ -103,12 +109,18 @@ impl Manifest {
         is_unexpected.then(|| self.copies_named(&copy.name).filter(is_full).max_by_key(|other| other.first_run))?
     }
 
-    /// Returns the topics of the cluster that have no copy.
+    /// Returns the topics and groups of the cluster that have no copy.
     pub(crate) fn missing_topics(&self) -> Vec<(String, Lack)> {
         let missing = self.failures.iter().filter(|failed| self.current().all(|copy| copy.name != failed.name));
-        let failed = missing.map(|failed| (failed.name.clone(), Lack::Failed(failed.reason.clone())));
-        let hidden = self.has_limited_rights.then(|| (String::new(), Lack::Hidden));
-        failed.chain(self.left_out.iter().map(|name| (name.clone(), Lack::LeftOut))).chain(hidden).collect()
+        let mut lacks: Vec<_> =
+            missing.map(|failed| (failed.name.clone(), Lack::Failed(failed.reason.clone()))).collect();
+        lacks.extend(self.left_out.iter().map(|name| (name.clone(), Lack::LeftOut)));
+        lacks.extend(self.hidden_topics.iter().map(|name| (name.clone(), Lack::HiddenTopic)));
+        lacks.extend(self.hidden_groups.iter().map(|name| (name.clone(), Lack::HiddenGroup)));
+        if self.has_limited_rights {
+            lacks.push((String::new(), Lack::Hidden));
+        }
+        lacks
     }
 
     /// Returns [`Lack::Schemas`] with the name of the registry's topic, if a record may lack its schema.

@@ -59,5 +59,6 @@ pub use part::Part;
 pub use progress::Progress;
 pub use repository::{is_in_bucket, read_manifest};
 pub use restore::{
-    ClusterItem, ItemAction, PlannedItem, PlannedTopic, Restore, RestoreOptions, RestorePlan, RestoreRisk, Rewind,
+    ClusterItem, ItemAction, OtherRegistry, PlannedItem, PlannedTopic, Restore, RestoreOptions, RestorePlan,
+    RestoreRisk, Rewind,
 };

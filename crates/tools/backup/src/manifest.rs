@@ -32,8 +32,12 @@ pub struct Manifest {
     pub failures: Vec<FailedTopic>,
     /// The names of the cluster's topics that have no copy because the options of the runs left them out.
     pub left_out: Vec<String>,
-    /// `true` if the user of the latest run may not describe all topics, so that the cluster may have further ones.
+    /// `true` if the user of the latest run may not list all topics and groups, so that ACLs may hide some.
     pub has_limited_rights: bool,
+    /// The names of the topics that the user of the latest run may list, but not describe.
+    pub hidden_topics: Vec<String>,
+    /// The ids of the groups that the user of the latest run may list, but not describe.
+    pub hidden_groups: Vec<String>,
     /// The name of the schema registry's topic, if the cluster has that topic.
     pub schema_topic: Option<String>,
     /// `true` if only open transactions have kept the offsets of the latest run from being consistent. A later run
@@ -286,6 +290,12 @@ impl Manifest {
         let mut runs = [&self.earlier_runs[..], &[self.latest_run()]].concat().into_iter();
         // A run that was still reading at that time may have seen the accident. Its own start time names a run, too.
         runs.rfind(|run| run.read_by <= time || run.time == time)
+    }
+
+    /// Returns the start time of the run with the number `run`; `None` if the backup no longer has that run.
+    pub(crate) fn time_of_run(&self, run: u32) -> Option<Timestamp> {
+        let mut runs = self.earlier_runs.iter().copied().chain([self.latest_run()]);
+        runs.find(|known| known.run == run).map(|known| known.time)
     }
 
     /// Returns the entry for the latest run in the `earlier_runs` of the next one.

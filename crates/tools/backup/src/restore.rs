@@ -8,6 +8,7 @@ mod cluster_items;
 mod group_offsets;
 mod options;
 mod partition;
+mod partition_end;
 mod rewind;
 mod risks;
 mod schema_ids;
@@ -16,12 +17,13 @@ mod topics;
 mod transactions;
 
 use std::collections::{HashMap, HashSet};
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
 use client::{Admin, ConfigResource, IdentifiedPartition, Topic, TopicPartition};
 use host::{Clock, Disk};
-use record::{PartitionIndex, Timestamp, TopicId};
+use record::{Batch, PartitionIndex, Timestamp, TopicId};
 
 use crate::error::BackupError;
 use crate::lacks::Lack;
@@ -59,14 +61,21 @@ pub struct RestorePlan {
     pub deleted: Vec<String>,
     /// The lacks of the backup beyond those of the restored copies, each with the name of its topic.
     pub lacks: Vec<(String, Lack)>,
-    /// The name of the schema registry's topic, if the backup has it and the cluster will not.
-    pub schemas_left_out: Option<String>,
-    /// The name of the schema registry's topic, if it is left out because another cluster's topic has the name.
-    pub schemas_in_the_way: Option<String>,
+    /// The registry that has given the schema ids in the records, unless the cluster has it or gets it.
+    pub other_registry: Option<OtherRegistry>,
     /// The names of other topics in the cluster whose restore is unfinished, and stays so.
     pub other_unfinished: Vec<String>,
     /// The settings, quotas, users and ACLs of the backup, each with the effect of the restore.
     pub items: Vec<PlannedItem>,
+}
+
+/// The schema registry of the copied cluster, whose ids may mean other schemas in the cluster of a restore.
+#[derive(Debug)]
+pub struct OtherRegistry {
+    /// The name of the registry's topic.
+    pub topic: String,
+    /// The copy of that topic; `None` if the backup has none.
+    pub copy: Option<TopicCopy>,
 }
 
 impl Restore {
@@ -84,7 +93,7 @@ impl Restore {
         if manifest.run == 0 {
             return Err(BackupError::NoFinishedRun(path.to_owned()));
         }
-        let rewind = options.until.map(|until| Rewind::read(&repository, &manifest, until)).transpose()?;
+        let rewind = options.until.map(|until| Rewind::read(&repository, &manifest, until, options.cut)).transpose()?;
         rewind.iter().try_for_each(|rewind| rewind.check_copies(&manifest, options))?;
         let manifest = rewind.as_ref().map(|rewind| rewind.apply(&manifest, options)).unwrap_or(manifest);
         let chosen = selection::choose(&repository, &manifest, rewind.as_ref(), options)?;
@@ -105,11 +114,7 @@ impl Restore {
         let time = manifest.time;
         let mut plan = RestorePlan { time, rewind, topics, existing, other_unfinished, ..RestorePlan::default() };
         plan.note_left_out(&manifest, &present, options);
-        if let Some(name) = manifest.schema_topic.as_ref().filter(|name| plan.existing.contains(name)) {
-            // Within one cluster an id has one meaning.
-            let is_other_cluster = admin.describe_cluster().await?.id != manifest.cluster_id;
-            plan.schemas_in_the_way = is_other_cluster.then(|| name.clone());
-        }
+        plan.other_registry = plan.find_other_registry(admin, &manifest, &present).await?;
         plan.items = cluster_items::plan(admin, manifest.cluster, options).await?;
         Ok(Restore { admin: admin.clone(), repository: Arc::new(repository), plan })
     }
@@ -117,6 +122,27 @@ impl Restore {
     /// Returns the changes that [`Restore::execute`] makes.
     pub fn plan(&self) -> &RestorePlan {
         &self.plan
+    }
+
+    /// Calls `visit` with each batch of records in the files of `copy`, until it returns a value. Blocks.
+    ///
+    /// # Errors
+    /// A data file is damaged, or can't be read.
+    pub fn find_in_batches<T>(
+        &self,
+        copy: &TopicCopy,
+        mut visit: impl FnMut(&Batch<'_>) -> ControlFlow<T>,
+    ) -> Result<Option<T>, BackupError> {
+        for (partition, file) in copy.files() {
+            let bytes = self.repository.read_file(copy.id, partition, file)?;
+            let batches = record::batches(&bytes).map_while(Result::ok);
+            for batch in batches.filter(|batch| !batch.header().attributes.is_control()) {
+                if let ControlFlow::Break(found) = visit(&batch) {
+                    return Ok(Some(found));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Makes the changes of the plan.
@@ -173,11 +199,31 @@ impl RestorePlan {
             self.lacks = manifest.missing_topics();
         }
         // A cluster that has the registry's topic keeps its own schemas.
-        let is_needed = |name: &&String| !self.topics.is_empty() && !present.contains_key(*name);
-        if let Some(name) = manifest.schema_topic.as_ref().filter(is_needed) {
-            let is_restored = self.topics.iter().any(|topic| topic.target.name == *name);
+        let lacks_registry = manifest.schema_topic.as_ref().is_some_and(|name| !present.contains_key(name));
+        if lacks_registry && !self.topics.is_empty() {
             self.lacks.extend(manifest.lacking_schemas());
-            self.schemas_left_out = (!is_restored && manifest.find(name).is_some()).then(|| name.clone());
         }
+    }
+
+    /// Returns the registry of the cluster that `manifest` describes, unless the cluster with the topics `present` has
+    /// that registry or gets it.
+    async fn find_other_registry(
+        &self,
+        admin: &Admin,
+        manifest: &Manifest,
+        present: &HashMap<String, Topic>,
+    ) -> Result<Option<OtherRegistry>, BackupError> {
+        let Some(name) = &manifest.schema_topic else { return Ok(None) };
+        if self.topics.is_empty() || self.topics.iter().any(|topic| topic.target.name == *name) {
+            return Ok(None);
+        }
+
+        // A registry never gives an id a second meaning.
+        let copy = manifest.find(name);
+        let is_same_registry = match (present.get(name), copy) {
+            (Some(topic), Some(copy)) => topic.id == copy.id,
+            _ => admin.describe_cluster().await?.id == manifest.cluster_id && copy.is_none(),
+        };
+        Ok((!is_same_registry).then(|| OtherRegistry { topic: name.clone(), copy: copy.cloned() }))
     }
 }

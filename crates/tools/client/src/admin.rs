@@ -61,11 +61,11 @@ pub use nodes::{
     AdoptedPartition, Adoption, BrokenLink, HistoryStep, Latencies, NodeHistory, StandingGroup, Standstill, StrayLog,
     TopicThroughput,
 };
-pub use nodes::{ErasureProgress, UnerasedReplica};
 pub use nodes::{
-    NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker, StalledDisk,
-    StopBlocker,
+    DroppedJobs, NodeDescription, NodeStatus, OverriddenSetting, RecordLoss, RecordLossKind, RegisteredBroker,
+    StalledDisk, StopBlocker,
 };
+pub use nodes::{ErasureProgress, UnerasedReplica};
 pub use nodes::{Salvage, SalvageLoss, SalvageState, SalvagedResult, TransactionAtLoss};
 pub use offset_lookup::{OffsetFound, OffsetSpec};
 pub use quorum::{Quorum, QuorumReplica};

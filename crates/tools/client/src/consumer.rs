@@ -28,7 +28,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use crate::topic_partition::no_such_partition;
-use crate::{Client, CommittedOffset, RequestError, TopicPartition};
+use crate::{Client, CommittedOffset, RequestError, TimeRange, TopicPartition};
 use background_task_result::ConsumerTaskResult;
 use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
@@ -220,6 +220,14 @@ impl Consumer {
     /// partition is not assigned.
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
         self.index_of(partition).map(|index| self.position_of(index))
+    }
+
+    /// Skips the records whose timestamps lie outside of `times`, in the partitions that are assigned now. A batch
+    /// whose header rules it out is not decompressed.
+    pub fn skip_outside(&mut self, times: TimeRange) {
+        for reader in &mut self.partitions {
+            reader.times = times;
+        }
     }
 
     /// Pauses a partition: no call returns its records until it is resumed. Returns `false` if the partition is not

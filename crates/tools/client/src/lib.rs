@@ -58,6 +58,8 @@ mod producer;
 mod schema_registry;
 mod share;
 mod survey;
+mod time_cut;
+mod time_range;
 mod topic_partition;
 mod transactions;
 
@@ -67,12 +69,12 @@ pub use admin::Features;
 pub use admin::links;
 pub use admin::{
     AccessDecision, AccessQuestion, Admin, AnyGroup, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource,
-    CreatedTopic, DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LagTrend,
-    LogCompaction, LogDescription, LogDirSpace, LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus,
-    OffsetFound, OffsetSpec, OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner,
-    Quotas, Reassignment, RecordLoss, RecordLossKind, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser,
-    SharePartitionLag, StalledDisk, StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig,
-    TransactionDescription, TransactionListing, UnreadRecords,
+    CreatedTopic, DeleteBefore, DroppedJobs, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember,
+    LagTrend, LogCompaction, LogDescription, LogDirSpace, LogReads, MemberToRemove, NewTopic, NodeDescription,
+    NodeStatus, OffsetFound, OffsetSpec, OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica,
+    QuotaOwner, Quotas, Reassignment, RecordLoss, RecordLossKind, RegisteredBroker, Replica, ScramCredentialInfo,
+    ScramUser, SharePartitionLag, StalledDisk, StreamsApplication, StreamsMember, StreamsTask, Subtopology,
+    TopicConfig, TransactionDescription, TransactionListing, UnreadRecords,
 };
 pub use admin::{AdoptedPartition, Adoption, StrayLog};
 pub use admin::{Attachment, StoredTopic, TieredReplica, TieringStatus};
@@ -123,6 +125,8 @@ pub use survey::{
     FirstUnread, GroupScope, HeldPartition, OffsetRange, PartitionProgress, RangeContent, Survey, SurveyGap,
     SurveyedGroup,
 };
+pub use time_cut::{CutChoice, CutCounts, TimeCut};
+pub use time_range::TimeRange;
 pub use topic_partition::TopicPartition;
 pub use transactions::{Transaction, TransactionConfig, TransactionError, TransactionalProducer};
 pub use wire::ErrorCode;

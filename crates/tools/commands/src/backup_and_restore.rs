@@ -2,6 +2,8 @@
 
 pub mod backup_command;
 mod common;
+mod erasures;
 mod mirrors;
 pub mod restore_command;
+mod schema_ids;
 mod warnings;

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use admin::escape::{KeptControlChars, escaped};
+use admin::results::{ItemStatus, Results};
 use admin::schemas::RegistryError;
 use client::{CallError, ClientError, ConnectError, ErrorCode, GroupError, PollError, RequestError, SendError};
 
@@ -98,6 +99,17 @@ impl CommandError {
             all
         });
         all.map_or(Ok(()), Err)
+    }
+
+    /// Fails with the reasons of all failures in `results`. The exit code is that for a missing thing if all failures
+    /// are missing things.
+    pub fn check(results: &Results) -> Result<(), CommandError> {
+        let kind = match results.failure() {
+            None => return Ok(()),
+            Some(ItemStatus::NotFound) => CommandFailureKind::Existence,
+            Some(_) => CommandFailureKind::Failed,
+        };
+        CommandError::of_all(results.failures().map(|item| CommandError::of(kind, item)))
     }
 
     /// Returns a failure of the kind `kind`, without a hint.

@@ -15,6 +15,7 @@ use wire::{ApiKey, ErrorCode};
 use crate::error::FaultError;
 use crate::fault::{Effect, Fault, Operation, RequestFault, Selector};
 use crate::injector::FaultInjector;
+use crate::ledger::Origin;
 use crate::operations::NODES_FOR_FAILOVER;
 
 /// The growth of the longest pause from one draw to the next, in milliseconds.
@@ -107,7 +108,8 @@ impl Chaos {
         let ((api, effect), mut ledger) = (ON_REQUESTS[index], self.injector.ledger.lock());
         if !ledger.is_waiting(self.last_ids[index]) {
             let selector = Selector { api: Some(api), ..Selector::default() };
-            self.last_ids[index] = ledger.add(Fault::OnRequests(RequestFault { selector, effect, count: 1 })).id;
+            let fault = Fault::OnRequests(RequestFault { selector, effect, count: 1 });
+            self.last_ids[index] = ledger.add(fault, Origin::Chaos).id;
         }
     }
 
@@ -136,7 +138,7 @@ impl Chaos {
     }
 
     async fn make(&self, operation: Operation) -> Result<(), FaultError> {
-        self.injector.inject(Fault::Now(operation)).await.map(drop)
+        self.injector.inject(Fault::Now(operation), Origin::Chaos).await.map(drop)
     }
 
     fn node(&self, choice: u64) -> BrokerId {

@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 
 use crate::error::FaultError;
 use crate::fault::{Fault, Operation};
-use crate::ledger::{FaultList, FaultReport, Ledger};
+use crate::ledger::{FaultList, FaultReport, Ledger, Origin};
 use crate::operations::{NodeOrder, Operator};
 use crate::proxy;
 
@@ -75,12 +75,17 @@ impl FaultInjector {
         }
     }
 
+    /// Returns whether any client has sent a request to the cluster.
+    pub fn has_had_client(&self) -> bool {
+        self.ledger.lock().has_seen_request()
+    }
+
     pub(crate) fn node_count(&self) -> usize {
         self.connections.len()
     }
 
     /// Makes `fault` happen, or lets it wait for requests.
-    pub(crate) async fn inject(&self, mut fault: Fault) -> Result<FaultReport, FaultError> {
+    pub(crate) async fn inject(&self, mut fault: Fault, origin: Origin) -> Result<FaultReport, FaultError> {
         match &mut fault {
             Fault::OnRequests(_) => {}
             Fault::Now(Operation::CutConnections(None)) => {
@@ -96,12 +101,14 @@ impl FaultInjector {
             }
             Fault::Now(Operation::Rebalance(group)) => self.operator.rebalance(group).await?,
         }
-        Ok(self.ledger.lock().add(fault))
+        Ok(self.ledger.lock().add(fault, origin))
     }
 
-    /// Starts the stopped node, forgets all faults, and returns their last reports.
+    /// Starts the node that a test has stopped, forgets the faults of tests, and returns the last reports.
     pub(crate) async fn clear(&self) -> Result<FaultList, FaultError> {
-        self.operator.start_node(None).await?;
+        if self.ledger.lock().has_stop_of_test() {
+            self.operator.start_node(None).await?;
+        }
         Ok(self.ledger.lock().clear())
     }
 }

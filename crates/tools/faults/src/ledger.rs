@@ -1,6 +1,6 @@
 //! [`Ledger`]: the faults that wait for requests, and how often each fault was met.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use record::Uuid;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use wire::ApiKey;
 
-use crate::fault::{Effect, Fault, RequestFault, Selector};
+use crate::fault::{Effect, Fault, Operation, RequestFault, Selector};
 use crate::requests::{Refusal, Subjects, TopicName};
 
 /// The state of a fault.
@@ -34,6 +34,15 @@ pub struct FaultList {
 /// A function that learns of each fault that happens, in words.
 pub type Witness = Box<dyn Fn(&str) + Send>;
 
+/// The source of a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// A test has asked for the fault, and may clear it.
+    Test,
+    /// Chaos has chosen the fault. It outlasts the tests, which clear their faults one after the other.
+    Chaos,
+}
+
 /// The faults of one cluster.
 #[derive(Default)]
 pub struct Ledger {
@@ -41,6 +50,12 @@ pub struct Ledger {
     reports: BTreeMap<u64, FaultReport>,
     /// The faults that further requests shall meet, by id. The oldest that fits a request takes it.
     waiting: BTreeMap<u64, RequestFault>,
+    /// The ids of those waiting faults that chaos has chosen.
+    waiting_of_chaos: BTreeSet<u64>,
+    /// `true` if a test has stopped a node since the faults were last cleared.
+    has_stop_of_test: bool,
+    /// `true` once any client has sent a request.
+    has_seen_request: bool,
     /// The ids of topics as clients have learned them, since newer requests have no names.
     topic_ids: HashMap<String, Uuid>,
     witness: Option<Witness>,
@@ -61,27 +76,40 @@ pub enum Met {
 
 impl Ledger {
     /// Adds a fault, which has happened already unless it waits for requests.
-    pub fn add(&mut self, fault: Fault) -> FaultReport {
+    pub fn add(&mut self, fault: Fault, origin: Origin) -> FaultReport {
         self.last_id += 1;
-        let (id, description) = (self.last_id, fault.to_string());
-        let (count, met) = match fault {
-            Fault::OnRequests(fault) => (self.waiting.entry(id).or_insert(fault).count, 0),
-            Fault::Now(_) => {
+        let id = self.last_id;
+        let description = fault.to_string();
+
+        let report = match fault {
+            Fault::OnRequests(fault) => {
+                let count = fault.count;
+                self.waiting.insert(id, fault);
+                if origin == Origin::Chaos {
+                    self.waiting_of_chaos.insert(id);
+                }
+                FaultReport { id, description, count, met: 0 }
+            }
+            Fault::Now(operation) => {
+                self.has_stop_of_test |= origin == Origin::Test && matches!(operation, Operation::StopNode(_));
                 self.tell(&description);
-                (1, 1)
+                FaultReport { id, description, count: 1, met: 1 }
             }
         };
-        self.reports.entry(id).or_insert(FaultReport { id, description, count, met }).clone()
+        self.reports.insert(id, report.clone());
+        report
     }
 
     /// Returns the fault that a request meets, and counts it. `subjects` is `None` if the request can't be read.
     pub fn meet(&mut self, api: ApiKey, subjects: Option<&Subjects<'_>>) -> Option<Met> {
+        self.has_seen_request = true;
         let (&id, fault) = self.waiting.iter().find(|(_, fault)| self.fits(fault, api, subjects))?;
         let mut fault = fault.clone();
         let report = self.reports.get_mut(&id).expect("a waiting fault has a report");
         report.met += 1;
         if report.met == report.count {
             self.waiting.remove(&id);
+            self.waiting_of_chaos.remove(&id);
         }
         let selector = std::mem::take(&mut fault.selector);
         let topic = selector.topic.clone().or_else(|| self.name_of(*subjects?.topics.first()?));
@@ -131,6 +159,16 @@ impl Ledger {
         self.topic_ids.iter().find(|(name, id)| topic.is(name, Some(id))).map(|(name, _)| name.clone())
     }
 
+    /// Returns whether any client has sent a request.
+    pub fn has_seen_request(&self) -> bool {
+        self.has_seen_request
+    }
+
+    /// Returns whether a test has stopped a node since the faults were last cleared.
+    pub fn has_stop_of_test(&self) -> bool {
+        self.has_stop_of_test
+    }
+
     /// Returns whether any fault waits for requests.
     pub fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
@@ -163,10 +201,13 @@ impl Ledger {
         FaultList { faults: self.reports.values().cloned().collect() }
     }
 
-    /// Forgets all faults, ends the delays, and returns their last reports.
+    /// Forgets all faults but those that chaos lets wait, ends the delays, and returns the last reports.
     pub fn clear(&mut self) -> FaultList {
-        self.waiting.clear();
+        let last = self.list();
+        self.waiting.retain(|id, _| self.waiting_of_chaos.contains(id));
+        self.reports.retain(|id, _| self.waiting_of_chaos.contains(id));
+        self.has_stop_of_test = false;
         self.cleared.send_replace(());
-        FaultList { faults: std::mem::take(&mut self.reports).into_values().collect() }
+        last
     }
 }

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use net::relay::{FrameStream, FrameWriter, FramedConnection, SIZE_LEN};
 use parking_lot::Mutex;
 use wire::messages::metadata::MetadataResponse;
-use wire::{ApiKey, RequestHeader};
+use wire::{ApiKey, ErrorCode, RequestHeader};
 
 use crate::ledger::{Ledger, Met};
 use crate::operations::Operator;
@@ -38,6 +38,12 @@ enum Preparation {
         group: String,
         member: String,
         fault: String,
+    },
+    /// The member is removed from the group, and the node gets `substitute` in place of the request.
+    Disown {
+        group: String,
+        member: String,
+        substitute: Vec<u8>,
     },
 }
 
@@ -87,6 +93,12 @@ impl Relay<'_> {
                         self.ledger.lock().tell(&fault);
                     }
                 }
+                Preparation::Disown { group, member, substitute } => {
+                    if let Err(error) = self.operator.remove_member(&group, member).await {
+                        tracing::debug!(%error, "a member that gets UNKNOWN_MEMBER_ID was not removed");
+                    }
+                    frame = substitute;
+                }
             }
             node.send(&frame).await?;
         }
@@ -108,6 +120,13 @@ impl Relay<'_> {
         let preparation = match (&met, known.zip(subjects)) {
             (Some(Met::Refusal(refusal)), Some((known, _))) if refusal.closes => {
                 Preparation::LastSubstitute(known.substitute(refusal))
+            }
+            // The client joins again under a new id, and the group would wait for the old one until its session ends.
+            (Some(Met::Refusal(refusal)), Some((known, Subjects { groups, member, .. })))
+                if refusal.code == ErrorCode::UNKNOWN_MEMBER_ID && !member.is_empty() =>
+            {
+                let substitute = known.substitute(refusal);
+                Preparation::Disown { group: groups.concat(), member: member.to_owned(), substitute }
             }
             (Some(Met::Refusal(refusal)), Some((known, _))) => Preparation::Substitute(known.substitute(refusal)),
             (Some(Met::Expiry(fault)), Some((_, Subjects { groups, member, .. }))) => {

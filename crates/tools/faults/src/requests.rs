@@ -35,7 +35,7 @@ pub struct Subjects<'a> {
     pub topics: Vec<TopicName<'a>>,
     /// The groups that the request names.
     pub groups: Vec<&'a str>,
-    /// The member of the group that commits by the request; empty for none.
+    /// The member of the group that sends the request; empty for none.
     pub member: &'a str,
     /// `false` for a request without a response.
     pub is_answered: bool,

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use crate::error::FaultError;
 use crate::injector::FaultInjector;
+use crate::ledger::Origin;
 use crate::order::FaultOrder;
 
 const PATH: &str = "/faults";
@@ -63,7 +64,7 @@ async fn carry_out(request: HttpRequest, injector: &FaultInjector) -> Result<Val
     match (&request.head.method, rest.trim_start_matches('/')) {
         (&Method::POST, "") => {
             let fault = read_order(request).await?.checked().map_err(failure)?;
-            Ok(json!(injector.inject(fault).await.map_err(failure)?))
+            Ok(json!(injector.inject(fault, Origin::Test).await.map_err(failure)?))
         }
         (&Method::DELETE, "") => Ok(json!(injector.clear().await.map_err(failure)?)),
         (&Method::GET, "") => Ok(json!(injector.ledger.lock().list())),

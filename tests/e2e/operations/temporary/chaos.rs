@@ -106,6 +106,19 @@ fn no_batch_reaches_the_node_behind_one_that_chaos_refuses() {
     cluster.exit_code_after(Signal::TERM);
 }
 
+#[test]
+fn only_a_run_with_chaos_names_its_cluster_and_no_test_ends_the_chaos() {
+    let script = r#"
+        [[ $OTTLA_CHAOS_CLUSTER == *"\"bootstrap\":\"$OTTLA_BOOTSTRAP\""* ]]
+        ottla run -- sh -c 'echo "${OTTLA_CHAOS_CLUSTER-unset}"'
+        ottla fault delay 1s --request CreateAcls > /dev/null
+        ottla fault clear > /dev/null
+        ottla fault list > faults
+        grep -c 'Produce request with NOT_LEADER_OR_FOLLOWER' faults
+        grep -c CreateAcls faults || ottla topic list > /dev/null"#;
+    assert_eq!(Workplace::with_seed("").script("--chaos 33", script), "unset\n1\n0\n");
+}
+
 #[test(slow, needs_tools)]
 fn clients_read_the_error_in_each_kind_of_response_and_go_on() {
     let of_all = "LEADER_NOT_AVAILABLE:Metadata NOT_LEADER_OR_FOLLOWER:Fetch NOT_LEADER_OR_FOLLOWER:ListOffsets \

@@ -119,6 +119,21 @@ fn a_refused_acknowledgement_leaves_the_record_in_the_queue() {
 }
 
 #[test]
+fn a_member_that_is_told_to_be_unknown_is_removed() {
+    let script = "
+        members() { ottla group describe billing --json | grep -o '\"member\":\"[^\"]*' || true; }
+        mkfifo lines
+        ottla consume orders --group billing --protocol classic --follow --max 2 > lines & reader=$!
+        exec < lines && read -r
+        first=$(members)
+        ottla fault error UNKNOWN_MEMBER_ID --request Heartbeat > /dev/null
+        until members | grep -q -v -F \"$first\"; do sleep 0.1; done
+        members | wc -l
+        kill $reader";
+    assert_eq!(Workplace::with_seed(SEED).script("--faults --seed seed.json", script), "1\n");
+}
+
+#[test]
 fn a_single_node_keeps_its_records_and_clear_starts_it() {
     let script = "ottla fault stop-node 1; ottla fault clear > /dev/null; ottla consume orders";
     let output = Workplace::with_seed(SEED).script("--faults --login --seed seed.json", script);

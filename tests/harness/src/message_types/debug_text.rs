@@ -44,7 +44,7 @@ const OUR_FIELDS: [&str; 17] = [
      hung_log_dirs: [], listener_mistakes: [], topic_count: 0, stalled_disks: [], stray_logs: 0, \
      unlisted_brokers: [], observing_controllers: [], quarantines: 0, is_metadata_rolled_back: false, strays: [], \
      failed_log_dirs: [], topics_in_transactions: [], has_hidden_transactions: false, denied_transaction_checks: 0, \
-     tiering_problems: [], damaged_segments: 0, unchecked_logs: 0, metadata_offset: 0 }",
+     tiering_problems: [], damaged_segments: 0, unchecked_logs: 0, metadata_offset: 0, dropped_jobs: [] }",
     ", clock_ms: -9223372036854775808",
     ", majority_clock_ms: -9223372036854775808, later_clock_ms: -9223372036854775808, metadata_end_offset: -1",
     ", include_cache: false",

@@ -15,14 +15,21 @@ pub struct CopyTopicRequest<'a> {
     pub is_undelete: bool,
     /// The name of the new topic.
     pub name: &'a str,
-    /// The latest timestamp that a fork takes, in milliseconds since 1970; -1 for all records.
+    /// The latest timestamp that a fork takes, in milliseconds since 1970; -1 for all records, or [`AT_OFFSETS`].
     #[kafka(default = -1)]
     pub until_timestamp: i64,
     /// The configs in which the new topic differs from the source.
     pub configs: Array<'a, CopyConfig<'a>>,
     /// `true` if the broker only describes the new topic, and creates nothing.
     pub validate_only: bool,
+    /// The offset at which each partition of a fork ends, in the order of their numbers. Counts with [`AT_OFFSETS`].
+    #[kafka(tag = 0)]
+    pub end_offsets: Array<'a, i64>,
 }
+
+/// The timestamp of a fork that ends at [`CopyTopicRequest::end_offsets`]. A node that would skip that field refuses
+/// this timestamp.
+pub const AT_OFFSETS: i64 = -2;
 
 /// One config of the new topic.
 #[derive(Clone, Debug, PartialEq, Message)]

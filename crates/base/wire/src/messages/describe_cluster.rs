@@ -169,6 +169,18 @@ pub struct NodeStatus<'a> {
     /// The offset up to which the node has applied the metadata log; 0 if it doesn't tell.
     #[kafka(tag = 21)]
     pub metadata_offset: i64,
+    /// The queues without a dead-letter topic whose jobs have run out of deliveries lately.
+    #[kafka(tag = 22)]
+    pub dropped_jobs: Array<'a, StatusDrops<'a>>,
+}
+
+/// The jobs that one queue has dropped.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct StatusDrops<'a> {
+    /// The id of the share group; null if the client may not describe it.
+    pub queue: Option<&'a str>,
+    /// The number of jobs.
+    pub count: i64,
 }
 
 /// A log that the node keeps and doesn't serve.

@@ -107,6 +107,18 @@ pub struct LinkReport {
     /// The partitions of the source that have the offsets in `uncopied_records`, in order.
     #[kafka(tag = 9)]
     pub uncopied_starts: Vec<UncopiedStart>,
+    /// The chosen topics that the source lists for the link, but doesn't let it describe.
+    #[kafka(tag = 10)]
+    pub hidden_topics: Vec<Arc<str>>,
+    /// `true` if the source lets the link list all topics and groups, so that ACLs hide none without its knowledge.
+    #[kafka(tag = 11)]
+    pub lists_all: bool,
+    /// The number of names that are missing in `hidden_topics`, because the client may not see them.
+    #[kafka(tag = 12)]
+    pub unnamed_topics: i32,
+    /// The number of names that are missing in `denied_groups`, because the client may not see them.
+    #[kafka(tag = 13)]
+    pub unnamed_groups: i32,
 }
 
 /// The first offset of a partition at the source that a link has not copied.

@@ -13,6 +13,9 @@ pub struct EraseKeysRequest<'a> {
     pub keys: Array<'a, KeyToErase<'a>>,
     /// The replicas on this node that are to be compacted and searched.
     pub partitions: Array<'a, PartitionToErase>,
+    /// `true` if the request takes no step, and only reports that an erasure begins. The node keeps an event.
+    #[kafka(tag = 0)]
+    pub is_announcement: bool,
 }
 
 /// A key as records have it.
@@ -42,6 +45,12 @@ pub struct EraseKeysResponse<'a> {
     pub set_aside: Array<'a, &'a str>,
     /// The topics that began as a copy of this one.
     pub forks: Array<'a, &'a str>,
+    /// The indexes of the keys of which the searched logs have a value or a tombstone.
+    #[kafka(tag = 0)]
+    pub found_keys: Array<'a, i32>,
+    /// `true` if the node has kept the event of an announcement.
+    #[kafka(tag = 1)]
+    pub has_event: bool,
 }
 
 /// A replica that may still have a value.

@@ -9,7 +9,7 @@ use crate::{Array, ErrorCode, Message};
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20014, versions = 0..=0, flexible = 0..)]
 pub struct StageReplicasRequest<'a> {
-    /// The step: [`SEAL`], [`INSPECT`], [`STAGE`], [`UNSTAGE`], [`FIND_RESULTS`] or [`END_TRANSACTIONS`].
+    /// The step: one of the constants of this module, such as [`INSPECT`].
     pub step: i8,
     /// The id of the topic that is copied.
     pub source_id: Uuid,
@@ -37,6 +37,8 @@ pub const SEAL: i8 = 3;
 pub const FIND_RESULTS: i8 = 4;
 /// The step that does the work of [`FIND_RESULTS`], and first aborts those of the transactions that are undecided.
 pub const END_TRANSACTIONS: i8 = 5;
+/// The step that does the work of [`INSPECT`] for the records below the `end_offset` of each partition.
+pub const INSPECT_BELOW: i8 = 6;
 
 /// The offsets at which the log of one partition is cut.
 #[derive(Clone, Debug, PartialEq, Message)]

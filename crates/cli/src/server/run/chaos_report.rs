@@ -33,9 +33,18 @@ impl ChaosReport {
         })
     }
 
-    /// Prints the last line.
-    pub fn end(&self) {
+    /// Prints the last line, and returns the exit code of a run whose command has ended with `code`.
+    pub fn end(&self, code: i32, has_had_client: bool) -> i32 {
         say(&format!("chaos with seed {} has made {}", self.seed, plural(self.count.load(Ordering::Relaxed), "fault")));
+        if has_had_client || code != 0 {
+            return code;
+        }
+
+        say("error: no client has used the cluster of --chaos, so no test has met a fault");
+        say(
+            "hint: its address is in OTTLA_BOOTSTRAP; a fixture takes this cluster only if it has no options of its own",
+        );
+        1
     }
 }
 

@@ -1,16 +1,17 @@
 //! [`TemporaryCluster`]: starts the nodes of a temporary cluster in this process, and stops them.
 
+use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use broker::{ClusterError, LogLevels, LoggerLevel};
-use client::{Admin, Client, ClientConfig, Partition, RequestError};
+use broker::{ClusterError, InterNodeCredentials, LogLevels, LoggerLevel};
+use client::{Admin, Client, ClientConfig, Partition, Password, RequestError};
 use commands::command_error::{CommandError, CommandFailureKind};
 use faults::{FaultError, FaultInjector, FaultRoute, NodeChange, NodeOrder, ProxiedNode};
 use rustix::process::Signal;
+use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
@@ -40,6 +41,10 @@ pub struct TemporaryCluster {
     /// The ports of the nodes; none without `--faults`.
     ports: Vec<ProxiedPorts>,
     faults: Option<Faults>,
+    /// The login of the super user; `None` without `--login`.
+    admin: Option<InterNodeCredentials>,
+    /// The login of `--client-user`.
+    client_user: Option<InterNodeCredentials>,
 }
 
 /// The parts of a cluster with `--faults`.
@@ -68,6 +73,8 @@ impl TemporaryCluster {
             bootstrap: String::new(),
             ports: Vec::new(),
             faults: None,
+            admin: plan.options.login.clone(),
+            client_user: None,
         };
         let too_slow = |_| Err(CommandError::failed(format!("the cluster is not ready after {START_MAX:?}")));
         let started = tokio::select! {
@@ -104,7 +111,8 @@ impl TemporaryCluster {
             // A topic gets replicas only on the nodes that are in service at its creation.
             until_all_nodes_know(&client, &[]).await?;
         }
-        plan.files.apply_to(&client).await?;
+        let passwords = plan.files.apply_to(&client).await?;
+        self.client_user = plan.client_user.as_deref().map(|user| login_of(user, &passwords)).transpose()?;
         if !plan.seed.is_empty() {
             until_all_nodes_know(&client, &plan.seed.create_topics(&client.admin()).await?).await?;
             plan.seed.produce(&client).await?;
@@ -136,13 +144,30 @@ impl TemporaryCluster {
         &self.bootstrap
     }
 
-    /// Returns the directory that has the data of all nodes.
-    pub fn data_dir(&self) -> &Path {
-        self.dir.path()
+    /// Returns the login that the tests get; `None` without `--login`.
+    pub fn client_login(&self) -> Option<&InterNodeCredentials> {
+        self.client_user.as_ref().or(self.admin.as_ref())
+    }
+
+    /// Returns all that a test needs to know of the cluster.
+    pub fn description(&self) -> Value {
+        json!({
+            "admin_password": self.admin.as_ref().map(|login| login.password.reveal()),
+            "admin_user": self.admin.as_ref().map(|login| &login.user),
+            "bootstrap": self.bootstrap,
+            "console": self.console_url(),
+            "data": host::absolute(self.dir.path()),
+            "faults": self.faults_url(),
+            "metrics": self.metrics_address().map(|address| address.to_string()),
+            "password": self.client_login().map(|login| login.password.reveal()),
+            "pid": std::process::id(),
+            "schema_registry": self.console_url(),
+            "user": self.client_login().map(|login| &login.user),
+        })
     }
 
     /// Returns the address at which the first node serves metrics; `None` without `--metrics`.
-    pub fn metrics_address(&self) -> Option<SocketAddr> {
+    fn metrics_address(&self) -> Option<SocketAddr> {
         self.nodes.first()?.running()?.metrics_address()
     }
 
@@ -207,6 +232,13 @@ impl TemporaryCluster {
         let path = self.dir.path().display().to_string();
         self.dir.remove().map_err(|error| CommandError::failed(format!("cannot remove {path}: {error}")))
     }
+}
+
+fn login_of(user: &str, passwords: &HashMap<String, Password>) -> Result<InterNodeCredentials, CommandError> {
+    let Some(password) = passwords.get(user) else {
+        return Err(CommandError::usage(format!("--client-user: no file of --apply has the user `{user}`")));
+    };
+    Ok(InterNodeCredentials { user: user.to_owned(), password: password.clone() })
 }
 
 async fn first_error(nodes: &[TemporaryNode]) -> ClusterError {

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use admin::access::names::user_name;
 use broker::{InterNodeCredentials, ServeOptions};
 use client::{Mechanism, Password, Sasl, ScramHash};
 use commands::FilesToApply;
@@ -74,6 +75,10 @@ pub struct TemporaryArgs {
     /// repeated
     #[arg(long, value_name = "FILE")]
     apply: Vec<PathBuf>,
+    /// With --login: the user of --apply whose login the tests get, so that a missing ACL fails them [default: a super
+    /// user]
+    #[arg(long, value_name = "NAME")]
+    client_user: Option<String>,
     /// Let tests ask the temporary cluster for faults, with `ottla fault` or by HTTP
     #[arg(long)]
     pub faults: bool,
@@ -87,6 +92,8 @@ pub struct ClusterPlan {
     pub seed: Seed,
     /// The files of `--apply`, which come before the seed.
     pub files: FilesToApply,
+    /// The user of `files` whose login the tests get; `None` for the super user.
+    pub client_user: Option<String>,
     /// `true` if clients come through proxies, which make faults on request.
     pub has_faults: bool,
     /// The options of the user, which all nodes have.
@@ -96,7 +103,8 @@ pub struct ClusterPlan {
 impl TemporaryArgs {
     /// Returns whether the user has given one of the options.
     pub fn is_used(&self) -> bool {
-        self.nodes.is_some() || self.seed.is_some() || !self.apply.is_empty() || self.faults
+        let has_content = self.seed.is_some() || !self.apply.is_empty();
+        has_content || self.nodes.is_some() || self.client_user.is_some() || self.faults
     }
 
     /// Checks the user's `options` for the nodes, reads the files, and returns the plan of the cluster.
@@ -117,10 +125,13 @@ impl TemporaryArgs {
         let files = FilesToApply::read(&self.apply, nodes)?;
         if options.authenticate {
             demand_logins(&mut options);
+        } else if self.client_user.is_some() {
+            return Err(CommandError::usage("--client-user needs --login"));
         } else if files.has_acls() && !options.overrides.iter().any(|(key, _)| key == AUTHORIZER) {
             return Err(CommandError::usage("the ACLs of --apply need --login"));
         }
-        Ok(ClusterPlan { nodes, seed, files, has_faults: self.faults, options })
+        let client_user = self.client_user.as_deref().map(|name| user_name(name).to_owned());
+        Ok(ClusterPlan { nodes, seed, files, client_user, has_faults: self.faults, options })
     }
 }
 

@@ -12,6 +12,8 @@ pub(super) const NAMES_MAX: usize = 5;
 pub mod kind {
     /// A topic was created or deleted, or got partitions.
     pub const TOPIC: &str = "topic";
+    /// A rule has refused the automatic creation of a topic.
+    pub const RULE: &str = "rule";
     /// Partitions got another leader, or have none.
     pub const LEADER: &str = "leader";
     /// A replica has left or joined the in-sync replicas.
@@ -24,6 +26,8 @@ pub mod kind {
     pub const ACCESS: &str = "access";
     /// A client has deleted records.
     pub const RECORDS: &str = "records";
+    /// A client has begun to erase keys from a topic.
+    pub const ERASURE: &str = "erasure";
     /// A node has started, stopped, failed or lost its contact with others.
     pub const NODE: &str = "node";
     /// Another controller is the active one.

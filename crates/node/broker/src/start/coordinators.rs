@@ -129,5 +129,6 @@ fn create_queues(
         background: Arc::clone(&coordinators.background),
         dead_letters: Arc::new(dead_letters),
         losses: Arc::clone(coordinators.groups.losses()),
+        dropped_jobs: share_runtime::DroppedJobs::default(),
     })
 }

@@ -75,6 +75,14 @@ impl EventJournal {
         first.into_iter().for_each(|first| self.push(first));
     }
 
+    /// Logs `event` as a warning and keeps it, unless it is a repeat. Repeats are summed up.
+    pub fn warn_routine(&self, event: Event) {
+        let first = self.0.state.lock().repeats.add(TimedEvent { time_ms: self.now_ms(), event });
+        if let Some(first) = first {
+            self.warn(first.event);
+        }
+    }
+
     /// Corrects the times of further events for a clock that is ahead by `error_ms`, or behind if that is negative.
     pub fn correct_clock(&self, error_ms: i64) {
         self.0.clock_error_ms.store(error_ms, Ordering::Relaxed);

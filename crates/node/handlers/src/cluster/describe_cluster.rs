@@ -14,7 +14,8 @@ use replica_runtime::view::View;
 use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::describe_cluster::{
-    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus, StatusLoss, StatusStall,
+    DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse, NodeStatus, StatusDrops, StatusLoss,
+    StatusStall,
 };
 use wire::{ApiKey, Array, ErrorCode};
 
@@ -83,6 +84,10 @@ impl ClusterQuery {
         self.authorization.may(Operation::Read, Resource::topic(topic))
     }
 
+    fn may_describe_group(&self, group: &str) -> bool {
+        self.authorization.may(Operation::Describe, Resource::group(group))
+    }
+
     /// Returns the response without any nodes.
     fn response<'r>(&self, endpoint_type: i8, cluster_id: &'r str) -> DescribeClusterResponse<'r> {
         let has_operations = self.request.include_cluster_authorized_operations;
@@ -143,7 +148,13 @@ impl ClusterQuery {
         let survey = (!self.request.is_brief).then(|| ReplicaSurvey::of(view, &node.partitions.remote_store));
         let (survey, count) = (survey.unwrap_or_default(), |count| i32::try_from(count).unwrap_or(i32::MAX));
         let (readable, hidden): (Vec<_>, Vec<_>) = survey.in_transactions.iter().partition(|one| self.may_read(one));
+        let dropped = node.queues.dropped_jobs(view.image());
+        let drops = dropped.iter().map(|drops| StatusDrops {
+            queue: Some(&*drops.queue).filter(|queue| self.may_describe_group(queue)),
+            count: drops.count,
+        });
         let status = NodeStatus {
+            dropped_jobs: drops.collect(),
             failed_log_dirs: failed.iter().map(String::as_str).collect(),
             offline_replicas: count(survey.offline),
             unchecked_logs: count(survey.unchecked),

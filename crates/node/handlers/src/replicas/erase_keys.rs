@@ -1,11 +1,13 @@
 //! EraseKeys (key 20040, Ottla's own), version 0: takes one step in the erasure of keys from this node's replicas of a
 //! topic. It writes no tombstone, so it removes only what a compaction would remove later (ADR 56).
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
 use api::call::{Call, HandlerResult};
 use api::node::Node;
+use metadata::events::{Event, kind};
 use net::Outbox;
 use record::{Offset, PartitionIndex, Timestamp, TopicId};
 use replica_runtime::log_dirs::log_name;
@@ -28,10 +30,16 @@ struct Progress {
     unfinished: Vec<(i32, ErasureState)>,
     set_aside: Vec<String>,
     forks: Vec<Arc<str>>,
+    found_keys: BTreeSet<usize>,
 }
 
 /// Takes the step on a thread that may block.
-pub fn handle(call: &Call<'_>, request: EraseKeysRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
+pub fn handle(call: &Call<'_>, request: EraseKeysRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
+    if request.is_announcement {
+        call.responder().respond(outbox, &announce(call, request.topic_id));
+        return HandlerResult::Done;
+    }
+
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let keys = request.keys.iter().map(|key| key.bytes.to_vec()).collect();
     let partitions = request.partitions.iter().collect();
@@ -41,6 +49,19 @@ pub fn handle(call: &Call<'_>, request: EraseKeysRequest<'_>, _outbox: &mut Outb
         let progress = progress.unwrap_or_else(|_| Err(ErrorCode::BROKER_NOT_AVAILABLE.into()));
         move |outbox: &mut Outbox| responder.respond(outbox, &response(&progress))
     })
+}
+
+/// Keeps the event of an erasure. It names no key, because it outlives the keys.
+fn announce(call: &Call<'_>, topic_id: TopicId) -> EraseKeysResponse<'static> {
+    let Some(topic) = call.view.image().topic_by_id(topic_id) else {
+        return EraseKeysResponse { error_code: ErrorCode::UNKNOWN_TOPIC_ID, ..Default::default() };
+    };
+
+    let cause = format!("`ottla erase` from {}", call.connection.host.trim_start_matches('/'));
+    let mut event = Event { user: Some(call.user()), ..Event::new(kind::ERASURE, "began to erase keys from", cause) };
+    event.add(&topic.name, None);
+    call.node.cluster.events.info(event);
+    EraseKeysResponse { has_event: true, ..Default::default() }
 }
 
 impl Erasure {
@@ -58,7 +79,7 @@ impl Erasure {
             let name = log_name(topic, PartitionIndex(wanted.partition_index));
             let state = match moving.iter().any(|copy| copy.log_name() == name) {
                 true => ErasureState::Waiting("the log is being moved to another directory".to_owned()),
-                false => self.erase(wanted),
+                false => self.erase(wanted, &mut progress.found_keys),
             };
             progress.unfinished.extend((state != ErasureState::Erased).then_some((wanted.partition_index, state)));
         }
@@ -74,7 +95,7 @@ impl Erasure {
         Ok(progress)
     }
 
-    fn erase(&self, wanted: &PartitionToErase) -> ErasureState {
+    fn erase(&self, wanted: &PartitionToErase, found_keys: &mut BTreeSet<usize>) -> ErasureState {
         let (node, view) = (&self.node, self.node.view());
         let replica =
             view.topic_by_id(self.topic_id).and_then(|of| of.open_partition(PartitionIndex(wanted.partition_index)));
@@ -82,7 +103,8 @@ impl Erasure {
         if !replica.cleanup().compacts {
             return ErasureState::Waiting("the topic is not compacted".to_owned());
         }
-        let state = replica.upkeep().erase(&self.keys, Offset(wanted.end_offset), Timestamp(node.clock.expiry_ms()));
+        let now = Timestamp(node.clock.expiry_ms());
+        let state = replica.upkeep().erase(&self.keys, Offset(wanted.end_offset), now, found_keys);
         node.partitions.cleaner.wake();
         match state {
             ErasureState::Waiting(_) if !node.config.cleaner.is_enabled => {
@@ -117,6 +139,7 @@ fn response(progress: &Result<Progress, KafkaError>) -> EraseKeysResponse<'_> {
             unfinished: progress.unfinished.iter().map(|(index, state)| unfinished(*index, state)).collect(),
             set_aside: progress.set_aside.iter().map(String::as_str).collect(),
             forks: progress.forks.iter().map(|name| &**name).collect(),
+            found_keys: progress.found_keys.iter().map(|index| *index as i32).collect(),
             ..EraseKeysResponse::default()
         },
         Err(error) => {

@@ -4,6 +4,7 @@
 //! has the controller commit the topic. Before the commit nothing has changed but the staged logs, which expire,
 //! and the undecided transactions in a deleted source, which are aborted.
 
+mod fork_end;
 mod open_transactions;
 mod remote_part;
 mod replicas;
@@ -28,6 +29,7 @@ use wire::{ErrorCode, KafkaError};
 use super::commit_topic_copy::{commit, config_overrides};
 use super::stage_replicas::{CopyIds, ReplicaStep};
 use crate::tiering::store_calls::may_be_committed;
+use fork_end::ForkEnd;
 use remote_part::RemotePart;
 use replicas::ReplicaBrokers;
 
@@ -42,7 +44,7 @@ struct CheckedCopy {
     /// The request to the controller, without partitions.
     intent: CopyTopic,
     source: CopySource,
-    until: Option<Timestamp>,
+    end: ForkEnd,
     validate_only: bool,
 }
 
@@ -90,12 +92,11 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
         }
     }
     let invalid = |text: &'static str| Err(KafkaError::new(ErrorCode::INVALID_REQUEST, text));
-    match request.until_timestamp {
-        ..=-2 => return invalid("The time must not lie before 1970."),
-        0.. if request.is_undelete => return invalid("An undelete takes all records. Only a fork ends at a time."),
-        _ if is_internal(request.name) => return invalid("A copy must not have the name of an internal topic."),
-        _ if request.configs.len() > CONFIGS_MAX => return invalid("The request has more configs than a topic."),
-        _ => {}
+    if is_internal(request.name) {
+        return invalid("A copy must not have the name of an internal topic.");
+    }
+    if request.configs.len() > CONFIGS_MAX {
+        return invalid("The request has more configs than a topic.");
     }
     let intent = CopyTopic {
         source_id: request.source_id,
@@ -107,27 +108,27 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
         partitions: Vec::new(),
     };
     let source = intent.check(image, call.node.clock.expiry_ms()).map_err(|refusal| refusal_error(&refusal))?;
+    let end = ForkEnd::from_request(request, &source, image)?;
     if !request.validate_only {
         call.mutations(0).spend(source.partitions.len())?;
     }
-    let until = (request.until_timestamp >= 0).then_some(Timestamp(request.until_timestamp));
-    Ok(CheckedCopy { intent, source, until, validate_only: request.validate_only })
+    Ok(CheckedCopy { intent, source, end, validate_only: request.validate_only })
 }
 
 /// Carries out the copy, or with `validate_only` only inspects the logs. Returns the cut of each partition.
 async fn run(node: &Arc<Node>, copy: &CheckedCopy, remote: &mut RemotePart) -> Result<Vec<ChosenCut>, KafkaError> {
-    let CheckedCopy { intent, source, until, validate_only } = copy;
+    let CheckedCopy { intent, source, end, validate_only } = copy;
     let ids = CopyIds { source: intent.source_id, is_undelete: intent.is_undelete, target: intent.id };
     let brokers = ReplicaBrokers::new(node, ids);
     // Before the cut is chosen: producers continue, and a cut inside of a segment costs a copy of the segment.
     if !validate_only && !intent.is_undelete {
         brokers.broadcast_step(source, &ReplicaStep::Seal).await;
     }
-    let mut cuts = brokers.inspect(source, *until).await?;
+    let mut cuts = brokers.inspect(source, end).await?;
     if intent.is_undelete {
         open_transactions::settle(node, &brokers, &mut cuts, *validate_only).await?;
     }
-    remote.plan(node, &mut cuts, *until, *validate_only).await?;
+    remote.plan(node, &mut cuts, end, *validate_only).await?;
     if *validate_only {
         return Ok(cuts);
     }

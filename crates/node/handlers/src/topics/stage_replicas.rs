@@ -8,15 +8,15 @@ use std::time::Duration;
 
 use api::call::{Call, HandlerResult};
 use api::node::Node;
-use metadata::topic_copy::{CutTransaction, LogCut, SourceLog, StagedLog};
+use metadata::topic_copy::{CopyEnd, CutTransaction, LogCut, SourceLog, StagedLog};
 use net::Outbox;
 use record::{LeaderEpoch, Offset, PartitionIndex, ProducerId, Timestamp, TopicId};
 use replica_runtime::topic_copies::TopicCopies;
 use replica_runtime::view::View;
 use tokio::time::{Instant, sleep};
 use wire::messages::stage_replicas::{
-    END_TRANSACTIONS, FIND_RESULTS, INSPECT, PartitionCut, ReplicaStepResult, SEAL, STAGE, StageReplicasRequest,
-    StageReplicasResponse, TransactionAtCut, UNSTAGE,
+    END_TRANSACTIONS, FIND_RESULTS, INSPECT, INSPECT_BELOW, PartitionCut, ReplicaStepResult, SEAL, STAGE,
+    StageReplicasRequest, StageReplicasResponse, TransactionAtCut, UNSTAGE,
 };
 use wire::{Array, ErrorCode, KafkaError};
 
@@ -48,6 +48,8 @@ pub enum ReplicaStep {
     Seal,
     /// Describes the logs of these partitions, up to a time or to their ends.
     Inspect(Vec<PartitionIndex>, Option<Timestamp>),
+    /// Describes the logs of these partitions, each below an offset.
+    InspectBelow(Vec<(PartitionIndex, Offset)>),
     /// Prepares the logs of these partitions for the new topic, with markers that have this timestamp.
     Stage(Vec<(PartitionIndex, LogCut)>, Timestamp),
     /// Removes the prepared logs.
@@ -123,7 +125,13 @@ fn run_blocking(node: &Node, ids: CopyIds, step: ReplicaStep) -> ReplicaStepResu
     match step {
         ReplicaStep::Seal => copies.seal(&view, ids.source),
         ReplicaStep::Inspect(indexes, until) => {
-            results.inspected = indexes.iter().map(|index| copies.inspect(&view, ids.source, *index, until)).collect();
+            let end = until.map_or(CopyEnd::All, CopyEnd::Time);
+            results.inspected = indexes.iter().map(|index| copies.inspect(&view, ids.source, *index, end)).collect();
+        }
+        ReplicaStep::InspectBelow(ends) => {
+            for (index, end) in ends {
+                results.inspected.push(copies.inspect(&view, ids.source, index, CopyEnd::Offset(end)));
+            }
         }
         ReplicaStep::Stage(cuts, time) => results.staged = copies.stage(&view, ids.source, ids.target, &cuts, time),
         ReplicaStep::Unstage => copies.unstage(ids.target),
@@ -141,6 +149,9 @@ impl ReplicaStep {
             _ if request.partitions.len() > PARTITIONS_MAX => return None,
             SEAL => ReplicaStep::Seal,
             INSPECT => ReplicaStep::Inspect(partitions.map(|one| index(&one)).collect(), (time.0 >= 0).then_some(time)),
+            INSPECT_BELOW => {
+                ReplicaStep::InspectBelow(partitions.map(|cut| (index(&cut), Offset(cut.end_offset))).collect())
+            }
             STAGE => ReplicaStep::Stage(partitions.map(|one| (index(&one), cut_from_wire(&one))).collect(), time),
             UNSTAGE => ReplicaStep::Unstage,
             FIND_RESULTS | END_TRANSACTIONS => {
@@ -158,6 +169,10 @@ impl ReplicaStep {
         let (step, time, partitions) = match self {
             ReplicaStep::Seal => (SEAL, None, Array::EMPTY),
             ReplicaStep::Inspect(indexes, until) => (INSPECT, *until, indexes.iter().map(only_index).collect()),
+            ReplicaStep::InspectBelow(ends) => {
+                let cuts = ends.iter().map(|(index, end)| PartitionCut { end_offset: end.0, ..only_index(index) });
+                (INSPECT_BELOW, None, cuts.collect())
+            }
             ReplicaStep::Stage(cuts, time) => {
                 (STAGE, Some(*time), cuts.iter().map(|(index, cut)| cut_to_wire(*index, cut)).collect())
             }
@@ -192,7 +207,9 @@ impl ReplicaStepResults {
             |one: ReplicaStepResult<'_>| if one.is_complete { StagedLog::Complete } else { StagedLog::Partial };
         let mut results = ReplicaStepResults { broker_epoch: response.broker_epoch, ..Default::default() };
         match step {
-            ReplicaStep::Inspect(..) => results.inspected = checked.map(|one| Ok(log_from_wire(&one?))).collect(),
+            ReplicaStep::Inspect(..) | ReplicaStep::InspectBelow(_) => {
+                results.inspected = checked.map(|one| Ok(log_from_wire(&one?))).collect();
+            }
             ReplicaStep::Stage(..) => results.staged = checked.map(|one| one.map(staged)).collect(),
             ReplicaStep::FindResults(..) => {
                 results.transactions = checked.map(|one| Ok(log_from_wire(&one?).transactions)).collect();

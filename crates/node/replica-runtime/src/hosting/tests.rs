@@ -375,7 +375,7 @@ fn copies(hosting: &HostedLogs) -> TopicCopies {
 /// Returns the end of the kept log of the topic `t`, or the error for an undelete.
 fn kept_end(hosting: &HostedLogs, view: &View) -> Result<Offset, ErrorCode> {
     hosting.trash.remove_due(Duration::MAX);
-    let log = copies(hosting).inspect(view, TOPIC, PartitionIndex(0), None);
+    let log = copies(hosting).inspect(view, TOPIC, PartitionIndex(0), metadata::topic_copy::CopyEnd::All);
     log.map(|log| log.end).map_err(|error| error.code)
 }
 

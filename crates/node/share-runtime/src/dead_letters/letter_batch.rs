@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use record::dead_letter::{CHECKSUM_HEADER, NO_JOB, job_checksum};
 use record::{BatchBuilder, Compression, Header, Offset, PartitionIndex, Record, Timestamp};
 use storage::ReadError;
 
@@ -52,17 +53,17 @@ pub(super) fn build_batch(
     from: Offset,
     now: Timestamp,
 ) -> Result<BuiltBatch, ReadError> {
-    let mut batch = LetterBatch::new(format, now);
-    let next =
-        source::visit(&letters.source, &letters.ranges, from, letters.copies_records, |offset, range, found| {
-            batch.add(offset, range, found)
-        })?;
+    let mut batch = LetterBatch::new(format, letters.copies_records, now);
+    let add = |offset, range: &DeadRange, found: Found<'_>| batch.add(offset, range, found);
+    let next = source::visit(&letters.source, &letters.ranges, from, add)?;
     Ok(BuiltBatch { count: batch.count(), too_large: batch.too_large, bytes: batch.build(), next })
 }
 
 /// A batch of dead letters that is being built.
 struct LetterBatch<'f> {
     format: &'f LetterFormat,
+    /// `true` if a letter gets the key, the value and the headers of its record.
+    copies_records: bool,
     /// The timestamp of the letters. With that of an old record, retention could delete its letter at once.
     now: Timestamp,
     builder: BatchBuilder,
@@ -74,17 +75,17 @@ struct LetterBatch<'f> {
 
 impl<'f> LetterBatch<'f> {
     /// Begins a batch without letters.
-    fn new(format: &'f LetterFormat, now: Timestamp) -> LetterBatch<'f> {
+    fn new(format: &'f LetterFormat, copies_records: bool, now: Timestamp) -> LetterBatch<'f> {
         let builder = BatchBuilder::new(format.codec.unwrap_or(Compression::None));
-        LetterBatch { format, now, builder, single: None, too_large: 0 }
+        LetterBatch { format, copies_records, now, builder, single: None, too_large: 0 }
     }
 
     /// Adds the dead letter for an offset. Returns `false` if it must wait for the next batch; the first never does.
     fn add(&mut self, offset: Offset, range: &DeadRange, found: Found<'_>) -> bool {
-        let facts = self.facts(offset, range);
+        let facts = self.facts(offset, range, &found);
         let letter = match found {
+            _ if !self.copies_records => Letter::without_copy(&facts, None),
             Found::Record(record) => Letter::copy(&record, &facts),
-            Found::Unread => Letter::without_copy(&facts, None),
             Found::Deleted => Letter::without_copy(&facts, Some("deleted")),
             Found::Unreadable => Letter::without_copy(&facts, Some("unreadable")),
         };
@@ -127,25 +128,46 @@ impl<'f> LetterBatch<'f> {
         self.single.or_else(|| (self.builder.record_count() > 0).then(|| self.builder.build()))
     }
 
-    /// Returns the headers that Apache Kafka gives a dead letter.
-    fn facts(&self, offset: Offset, range: &DeadRange) -> Facts {
+    fn facts(&self, offset: Offset, range: &DeadRange, found: &Found<'_>) -> Facts {
         let message = match range.cause {
             DeadLetterCause::Rejected => "Offset rejected by client.",
             DeadLetterCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
         };
-        [
+        let checksum = match found {
+            Found::Record(record) => Some(job_checksum(record.timestamp, record.key, record.value)),
+            Found::Deleted => Some(NO_JOB.to_owned()),
+            // A repair may bring the record back.
+            Found::Unreadable => None,
+        };
+        let of_kafka = [
             ("__dlq.errors.topic", self.format.source.0.to_string()),
             ("__dlq.errors.partition", self.format.source.1.to_string()),
             ("__dlq.errors.offset", offset.to_string()),
             ("__dlq.errors.group", self.format.group.to_string()),
             ("__dlq.errors.delivery.count", range.delivery_count.to_string()),
             ("__dlq.errors.message", message.to_owned()),
-        ]
+        ];
+        Facts { of_kafka, checksum }
     }
 }
 
-/// The keys and values of the headers that describe a dead letter.
-type Facts = [(&'static str, String); 6];
+/// The description of a dead letter, for its headers.
+struct Facts {
+    /// The keys and values of the headers that Apache Kafka gives a dead letter.
+    of_kafka: [(&'static str, String); 6],
+    /// The value by which a redrive recognizes the record; `None` if it is unknown.
+    checksum: Option<String>,
+}
+
+impl Facts {
+    fn kafka_headers(&self) -> impl Iterator<Item = Header<'_>> {
+        self.of_kafka.iter().map(|(key, value)| Header { key: key.as_bytes(), value: Some(value.as_bytes()) })
+    }
+
+    fn checksum_header(&self) -> Option<Header<'_>> {
+        self.checksum.as_ref().map(|checksum| Header { key: CHECKSUM_HEADER, value: Some(checksum.as_bytes()) })
+    }
+}
 
 struct Letter<'l> {
     key: Option<&'l [u8]>,
@@ -155,15 +177,22 @@ struct Letter<'l> {
 
 impl<'l> Letter<'l> {
     fn without_copy(facts: &'l Facts, reason: Option<&'static str>) -> Letter<'l> {
-        let facts = facts.iter().map(|(key, value)| Header { key: key.as_bytes(), value: Some(value.as_bytes()) });
         let reason = reason.map(|reason| Header { key: NOT_COPIED, value: Some(reason.as_bytes()) });
-        Letter { key: None, value: None, headers: facts.chain(reason).collect() }
+        Letter {
+            key: None,
+            value: None,
+            headers: facts.kafka_headers().chain(reason).chain(facts.checksum_header()).collect(),
+        }
     }
 
     fn copy(record: &Record<'l>, facts: &'l Facts) -> Letter<'l> {
         // Otherwise a producer could forge the broker's headers, and a letter of a letter would have them twice.
         let own = record.headers.filter(|header| !header.key.starts_with(PREFIX));
-        let headers = own.chain(Letter::without_copy(facts, None).headers).collect();
+        let mut headers: Vec<Header<'l>> = own.chain(facts.kafka_headers()).collect();
+        // A copy without a value looks like no copy, so a redrive reads the record at its offset.
+        if record.value.is_none_or(<[u8]>::is_empty) {
+            headers.extend(facts.checksum_header());
+        }
         Letter { key: record.key, value: record.value, headers }
     }
 

@@ -10,10 +10,7 @@ use super::request::DeadRange;
 
 /// The content of a log at an offset.
 pub(super) enum Found<'r> {
-    /// The record, which the caller wants.
     Record(Record<'r>),
-    /// The content was not read, because the caller doesn't want it.
-    Unread,
     /// Retention, DeleteRecords or compaction has removed the record.
     Deleted,
     /// The batch of the record is damaged, or has a record that is too large when decompressed.
@@ -29,7 +26,6 @@ pub(super) fn visit(
     partition: &Partition,
     ranges: &[DeadRange],
     from: Offset,
-    wants_records: bool,
     mut take: impl FnMut(Offset, &DeadRange, Found<'_>) -> bool,
 ) -> Result<Option<Offset>, ReadError> {
     let offsets =
@@ -40,10 +36,10 @@ pub(super) fn visit(
         let absent = read_batch(partition, offset, &mut bytes)?;
         let batch = Batch::parse(&bytes).ok().filter(|batch| batch.header().last_offset() >= offset);
         let refused = match batch {
-            Some(batch) => visit_batch(&batch, &mut offsets, wants_records, &mut take),
+            Some(batch) => visit_batch(&batch, &mut offsets, &mut take),
             None => {
                 offsets.next();
-                (!take(offset, range, if wants_records { absent } else { Found::Unread })).then_some(offset)
+                (!take(offset, range, absent)).then_some(offset)
             }
         };
         if refused.is_some() {
@@ -75,23 +71,21 @@ fn read_batch(partition: &Partition, offset: Offset, bytes: &mut Vec<u8>) -> Res
 fn visit_batch<'d>(
     batch: &Batch<'_>,
     offsets: &mut Peekable<impl Iterator<Item = (Offset, &'d DeadRange)>>,
-    wants_records: bool,
     take: &mut impl FnMut(Offset, &DeadRange, Found<'_>) -> bool,
 ) -> Option<Offset> {
     let (header, mut is_read) = (batch.header(), false);
-    if wants_records && !header.attributes.is_control() && batch.crc_ok() {
+    if !header.attributes.is_control() && batch.crc_ok() {
         match visit_records(batch, offsets, take) {
             Ok(Some(refused)) => return Some(refused),
             visited => is_read = visited.is_ok(),
         }
     }
     while let Some((offset, range)) = offsets.next_if(|(offset, _)| *offset <= header.last_offset()) {
-        let found = match offset >= header.base_offset {
-            true if header.attributes.is_control() => continue,
-            _ if !wants_records => Found::Unread,
-            true if !is_read => Found::Unreadable,
-            _ => Found::Deleted,
-        };
+        let is_in_batch = offset >= header.base_offset;
+        if is_in_batch && header.attributes.is_control() {
+            continue;
+        }
+        let found = if is_in_batch && !is_read { Found::Unreadable } else { Found::Deleted };
         if !take(offset, range, found) {
             return Some(offset);
         }

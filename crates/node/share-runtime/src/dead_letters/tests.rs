@@ -97,7 +97,9 @@ fn a_letter_has_the_headers_of_its_record_but_none_that_imitates_the_brokers() {
     let facts = "topic=jobs,partition=0,offset=0,group=g,delivery.count=2,message=Offset rejected by client.";
     assert_eq!(copy.headers.join(","), format!("own=1,{facts}"));
     let bare = letters(&source, 0, false, &format(1000)).remove(0);
-    assert_eq!((bare.key, bare.value, bare.headers.join(",")), (None, None, facts.to_owned()));
+    let checksum = record::dead_letter::job_checksum(Timestamp(5), Some(b"key"), Some(b"value"));
+    assert_eq!((bare.key, bare.value), (None, None));
+    assert_eq!(bare.headers.join(","), format!("{facts},ottla.checksum={checksum}"));
     let keyed = letters(&source, 0, false, &LetterFormat { needs_keys: true, ..format(1000) }).remove(0);
     assert_eq!(keyed.key.unwrap(), b"g:jobs:0:0");
     assert_eq!(keyed.value, Some(Vec::new()), "compaction would remove a tombstone");

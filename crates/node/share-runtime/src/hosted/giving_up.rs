@@ -7,6 +7,7 @@ use std::time::Duration;
 use share::{GiveUpCause, GivenUpRange};
 
 use super::HostedSharePartition;
+use super::state::HostedState;
 use super::state_writes::PendingAcknowledgements;
 use crate::dead_letters::{DeadLetterCause, DeadLetters, DeadRange};
 
@@ -16,6 +17,24 @@ const LETTERS_MAX: i64 = 500;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 impl HostedSharePartition {
+    /// Tells the node of the records that have run out of deliveries without a dead letter since the last call.
+    pub(super) fn report_dropped(&self, state: &mut HostedState) {
+        let Some(records) = &state.records else { return };
+        let count = records.totals.dropped - state.reported_drops;
+        if count <= 0 {
+            return;
+        }
+
+        state.reported_drops = records.totals.dropped;
+        if self.context.dropped_jobs.add(&self.key.group, count, self.context.clock.monotonic()) {
+            tracing::warn!(
+                group = ?self.key.group,
+                topic = %self.topic_name,
+                "a queue drops jobs that have run out of deliveries: set its errors.deadletterqueue.topic.name"
+            );
+        }
+    }
+
     /// Writes the next dead letters. Their records stay unfinished until that has succeeded.
     pub(super) async fn write_dead_letters(self: Arc<Self>) {
         if let Some((letters, mut given_up, stored)) = self.next_dead_letters()

@@ -28,6 +28,8 @@ pub struct HostedState {
     pub state_epoch: i32,
     /// The totals of the records that were dropped last, which the next ones continue.
     pub earlier_totals: DeliveryTotals,
+    /// The number of dropped records that the node knows of.
+    pub reported_drops: i64,
     /// The error for all further requests; `None` while the share partition is open.
     pub closed: Option<KafkaError>,
     pub fetcher_count: usize,

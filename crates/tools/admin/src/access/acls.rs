@@ -102,8 +102,7 @@ impl WantedAcls<'_> {
 pub fn principal(text: &str) -> Result<String, InvalidInput> {
     match text {
         "" => Err(InvalidInput::new("expected the name of a user")),
-        text if text.starts_with("User:") => Ok(text.to_owned()),
-        name => Ok(format!("User:{name}")),
+        text => Ok(format!("User:{}", names::user_name(text))),
     }
 }
 

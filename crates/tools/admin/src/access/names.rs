@@ -58,6 +58,11 @@ impl NameKind {
     }
 }
 
+/// Returns the user that `text` names, with or without the `User:` with which ACLs and the audit log show it.
+pub fn user_name(text: &str) -> &str {
+    text.strip_prefix("User:").unwrap_or(text)
+}
+
 /// Checks the name in a new rule.
 ///
 /// # Errors

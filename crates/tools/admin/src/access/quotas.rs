@@ -1,18 +1,37 @@
 //! The clients that have a quota, in the form in which people name them.
 
-use client::QuotaOwner;
+use client::{QuotaOwner, Quotas};
 
 use super::names::{self, NameKind, Reach};
 use crate::invalid_input::InvalidInput;
 
 /// The name that stands for all clients without a quota of their own.
 pub const DEFAULT: &str = "*";
+/// The name with which Kafka's tools print [`DEFAULT`].
+pub const KAFKA_DEFAULT: &str = "<default>";
 /// The type of the property for the user of a client.
 pub const USER: &str = "user";
 /// The type of the property for the client id.
 pub const CLIENT_ID: &str = "client-id";
 /// The type of the property for the address of a client.
 pub const IP: &str = "ip";
+
+/// Returns the clients that a person means by the `typed` ones: `User:alice` is alice, and `<default>` is [`DEFAULT`].
+pub fn meant(typed: &QuotaOwner) -> QuotaOwner {
+    let mut owner = typed.clone();
+    for (kind, name) in &mut owner.properties {
+        let Some(text) = name.as_deref() else { continue };
+        let text = if kind == USER { names::user_name(text) } else { text };
+        *name = if matches!(text, DEFAULT | KAFKA_DEFAULT) { None } else { Some(text.to_owned()) };
+    }
+    owner
+}
+
+/// Returns the clients whose quota a person wants to remove. A quota among the `listed` ones that has the `typed` names
+/// as they are goes first, or nothing could remove it.
+pub fn meant_for_removal(typed: &QuotaOwner, listed: &[Quotas]) -> QuotaOwner {
+    if listed.iter().any(|quotas| are_same(&quotas.owner, typed)) { typed.clone() } else { meant(typed) }
+}
 
 /// Returns the clients with these properties, each a type and a name or [`DEFAULT`]. Leaves out those without a name.
 pub fn owner(properties: [(&str, Option<&str>); 3]) -> QuotaOwner {
@@ -32,6 +51,9 @@ pub fn property<'o>(owner: &'o QuotaOwner, kind: &str) -> Option<&'o str> {
 /// # Errors
 /// The user or the client id is plainly mistyped.
 pub fn check_new(owner: &QuotaOwner) -> Result<(), InvalidInput> {
+    if owner.properties.iter().any(|(_, name)| name.as_deref() == Some(KAFKA_DEFAULT)) {
+        return Err(names::mistyped("name", KAFKA_DEFAULT, DEFAULT));
+    }
     [(USER, NameKind::User), (CLIENT_ID, NameKind::ClientId)].into_iter().try_for_each(|(key, kind)| {
         property(owner, key).map_or(Ok(()), |name| names::check(kind, name, Reach::OneOrAll))
     })

@@ -1,12 +1,13 @@
 //! The findings about data that nodes report: a wrong clock, lost or damaged records, and lost changes of the metadata.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
 use client::{BrokerId, NodeStatus, RecordLoss, RecordLossKind, Topic};
 
 use super::finding::Finding;
 use super::finding::FindingSubject::{Cluster, Node};
+use crate::escape::on_one_line;
 use crate::formatting::{duration, plural};
 
 /// The largest number of losses of one kind on one node that get a finding each.
@@ -38,6 +39,24 @@ pub fn clear_waiting_leaders(status: &NodeStatus, topics: &mut [Topic]) {
         let led = partitions.iter_mut().filter(|partition| partition.leader == status.node);
         led.filter(|one| waiting.contains(&(&**name, one.index))).for_each(|one| one.leader = BrokerId::NONE);
     }
+}
+
+/// Returns a finding for each queue whose jobs have run out of deliveries without a dead letter.
+pub fn of_dropped_jobs<'s>(statuses: impl Iterator<Item = &'s NodeStatus>) -> Vec<Finding> {
+    let mut counts: BTreeMap<Option<&str>, u64> = BTreeMap::new();
+    for drops in statuses.flat_map(|status| &status.dropped_jobs) {
+        *counts.entry(drops.queue.as_deref()).or_default() += drops.count;
+    }
+
+    let remedy = "they stay in their topic, and `ottla group reset` delivers them again with all later ones. Give the \
+                  queue a dead-letter topic (errors.deadletterqueue.topic.name), which ends this finding, as an hour \
+                  without such a job does";
+    let finding = |(queue, count): (Option<&str>, u64)| {
+        let queue = queue.map_or_else(|| "a queue".to_owned(), |name| format!("the queue `{}`", on_one_line(name)));
+        let text = format!("{queue} has dropped {} after the last delivery", plural(count, "failed job"));
+        Finding::warning(Cluster, text, remedy)
+    };
+    counts.into_iter().map(finding).collect()
 }
 
 /// Returns a finding if a node reports that the cluster metadata has lost changes.

@@ -234,6 +234,7 @@ fn reported_problems(answers: &NodeStatuses, nodes: &[NodeSummary], voters: usiz
     problems.extend(problems::of_nodes(nodes, voters, drains));
     problems.extend(answers.statuses().flat_map(problems::of_status));
     problems.extend(answers.statuses().flat_map(data_risks::findings));
+    problems.extend(data_risks::of_dropped_jobs(answers.statuses()));
     problems
 }
 

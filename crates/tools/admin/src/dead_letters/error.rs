@@ -13,6 +13,9 @@ pub enum RedriveError {
     /// The only wanted letter doesn't exist, or a redrive has handled it.
     #[error("letter {0} was sent back or left out before, or is no letter of this queue")]
     NotWaiting(LetterId),
+    /// A letter that is to be left out is not in the topic with this name.
+    #[error("`{1}` has no letter {0}")]
+    NoSuchLetter(LetterId, String),
     /// The job of the only wanted letter can't go back to this partition.
     #[error("letter {0} can't be sent back: {1} no longer exists, or neither it nor the letter has the job")]
     Gone(LetterId, TopicPartition),

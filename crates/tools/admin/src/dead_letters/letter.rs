@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use client::{ConsumerRecord, Offset, PartitionIndex, TopicPartition};
+use record::dead_letter::{CHECKSUM_HEADER, job_checksum};
 
 use crate::invalid_input::InvalidInput;
 
@@ -43,9 +44,11 @@ impl FromStr for LetterId {
 pub enum RedriveDecision {
     /// The job goes back to its partition.
     Sent,
+    /// The record at the job's offset goes back to its partition. The letter has no proof that this is the job.
+    SentUnchecked,
     /// The user has chosen to leave the letter out.
     Skipped,
-    /// The letter has no copy of its job, and the job's partition no longer has the record.
+    /// The letter has no copy of its job, and the job's partition has no record at its offset, or another one.
     JobGone,
     /// The partition of the job no longer exists, or is internal.
     PartitionGone,
@@ -86,16 +89,45 @@ impl Letter {
         self.record.value.as_ref().is_none_or(|value| value.is_empty())
     }
 
-    /// Returns the job: `original`, which is the record at the job's offset, or else the copy in the letter.
-    pub fn job(&self, original: Option<&ConsumerRecord>) -> Option<Job> {
+    /// Returns the decision on the letter, with the job to send: `original`, which is the record at the job's offset,
+    /// or else the copy in the letter.
+    pub fn job(&self, original: Option<&ConsumerRecord>) -> (RedriveDecision, Option<Job>) {
+        let copy = self.copy();
+        let original = original.filter(|original| self.may_be_for(original)).map(Job::of);
+        match (original, copy) {
+            (None, None) => (RedriveDecision::JobGone, None),
+            (Some(original), _) if self.checksum().is_some() => (RedriveDecision::Sent, Some(original)),
+            (Some(original), None) => (RedriveDecision::SentUnchecked, Some(original)),
+            (Some(original), Some(copy)) if original.key == copy.key && original.lacks_value() => {
+                (RedriveDecision::Sent, Some(original))
+            }
+            (_, Some(copy)) => (RedriveDecision::Sent, Some(copy)),
+        }
+    }
+
+    /// Returns whether `record` can be the job. A topic that was deleted and created again has other records at the
+    /// same offsets.
+    fn may_be_for(&self, record: &ConsumerRecord) -> bool {
+        let Some(checksum) = self.checksum() else {
+            return record.timestamp.0 <= self.record.timestamp.0.saturating_add(CLOCK_SKEW_MS);
+        };
+        checksum == job_checksum(record.timestamp, record.key.as_deref(), record.value.as_deref()).as_bytes()
+    }
+
+    /// Returns the checksum of the job; `None` in the letters of Apache Kafka, and of Ottla before 0.42.0.
+    fn checksum(&self) -> Option<&[u8]> {
+        let (_, value) = self.record.headers.iter().rfind(|(key, _)| key[..] == *CHECKSUM_HEADER)?;
+        value.as_deref()
+    }
+
+    /// Returns the copy of the job in the letter; `None` if the letter has nothing of it.
+    fn copy(&self) -> Option<Job> {
         let mut copy = Job::of(&self.record);
-        copy.key.take_if(|_| self.has_generated_key);
-        let is_copy = copy.bytes() > 0 || copy.key.is_some() || (copy.value.is_some() && !self.has_generated_key);
-        // A topic that was deleted and created again has other records at the same offsets.
-        let latest = self.record.timestamp.0.saturating_add(CLOCK_SKEW_MS);
-        let original = original.filter(|original| original.timestamp.0 <= latest).map(Job::of);
-        let agrees = |original: &Job| original.key == copy.key && original.value.as_ref().is_none_or(Vec::is_empty);
-        original.filter(|original| !is_copy || agrees(original)).or(is_copy.then_some(copy))
+        if self.has_generated_key {
+            copy.key = None;
+        }
+        let has_own_value = copy.value.is_some() && !self.has_generated_key;
+        (copy.bytes() > 0 || copy.key.is_some() || has_own_value).then_some(copy)
     }
 }
 
@@ -107,6 +139,10 @@ impl Job {
             value: record.value.as_deref().map(<[u8]>::to_vec),
             headers: own.map(|(key, value)| (key.to_vec(), value.as_deref().map(<[u8]>::to_vec))).collect(),
         }
+    }
+
+    fn lacks_value(&self) -> bool {
+        self.value.as_ref().is_none_or(Vec::is_empty)
     }
 
     /// Returns the size of the key, the value and the headers.

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use client::{
-    BoxedFuture, Client, Compression, ConfigResource, Consumer, ConsumerConfig, ErrorCode, Header, Isolation, Offset,
-    PartitionIndex, ProducerConfig, ProducerRecord, Reset, SendError, Start, Timestamp, TopicPartition, Transaction,
-    TransactionConfig, TransactionalProducer,
+    BoxedFuture, Client, Compression, ConfigResource, Consumer, ConsumerConfig, ConsumerRecord, ErrorCode, Header,
+    Isolation, Offset, OffsetSpec, PartitionIndex, ProducerConfig, ProducerRecord, Reset, SendError, Start, Timestamp,
+    TopicPartition, Transaction, TransactionConfig, TransactionalProducer,
 };
 use host::Clock;
 
@@ -20,6 +20,7 @@ use super::progress::{LISTED_MAX, MARK_KEY, PartitionProgress};
 use super::progress_group::PREFIX;
 use super::topic_check::TOPIC_KEY;
 use crate::config_keys::value_of;
+use crate::groups::new_queue::ISOLATION_KEY;
 
 /// The largest number of records that one round reads from the dead-letter topic.
 const ROUND_RECORDS: usize = 1_000;
@@ -101,8 +102,20 @@ impl Redrive {
     }
 
     /// Leaves out `letters`, such as one whose job the topic refuses.
-    pub fn skip(&mut self, letters: &[LetterId]) {
+    ///
+    /// # Errors
+    /// The topic has never had one of them, so that the letter which was meant would be sent.
+    pub async fn skip(&mut self, letters: &[LetterId]) -> Result<(), RedriveError> {
+        for &letter in letters {
+            let partition = TopicPartition { topic: self.topic.clone(), partition: letter.partition };
+            let ends = self.client.admin().list_offsets(&[(partition, OffsetSpec::Latest)]).await?;
+            let end = ends.into_iter().find_map(|(_, end)| end.ok()?.offset).unwrap_or_default();
+            if !(Offset(0)..end).contains(&letter.offset) {
+                return Err(RedriveError::NoSuchLetter(letter, self.topic.clone()));
+            }
+        }
         self.skipped.extend(letters);
+        Ok(())
     }
 
     /// Returns the offsets that are left to read in each partition that has any.
@@ -201,7 +214,7 @@ impl Redrive {
     async fn new(client: &Client, queue: &str, topic: Option<&str>) -> Result<Redrive, RedriveError> {
         let configs = client.admin().describe_configs(&ConfigResource::Group(queue.to_owned())).await?;
         let topic = topic.or(value_of(&configs, TOPIC_KEY)).filter(|topic| !topic.is_empty());
-        let level = value_of(&configs, "share.isolation.level").unwrap_or_default();
+        let level = value_of(&configs, ISOLATION_KEY).unwrap_or_default();
         let reads_committed = level.eq_ignore_ascii_case("read_committed");
         let config = ConsumerConfig { until_end: true, reset: Reset::Earliest, ..ConsumerConfig::default() };
         Ok(Redrive {
@@ -275,19 +288,17 @@ impl Redrive {
         } else if progress.was_sent(&self.client, &letter, self.isolation).await? {
             return Ok(None);
         } else {
-            self.job_of(&letter)
-                .await?
-                .map_or((RedriveDecision::JobGone, None), |job| (RedriveDecision::Sent, Some(job)))
+            letter.job(self.original_of(&letter).await?.as_ref())
         };
         Ok(Some((HandledLetter { id: letter.id, source: letter.source, fate }, job)))
     }
 
-    async fn job_of(&mut self, letter: &Letter) -> Result<Option<Job>, RedriveError> {
-        let original = match letter.needs_original() {
-            true => self.originals.read(&letter.source, letter.job_offset).await?,
-            false => None,
-        };
-        Ok(letter.job(original.as_ref()))
+    /// Returns the record at the offset of the job; `None` if there is none, or the letter surely has a copy.
+    async fn original_of(&mut self, letter: &Letter) -> Result<Option<ConsumerRecord>, RedriveError> {
+        if !letter.needs_original() {
+            return Ok(None);
+        }
+        Ok(self.originals.read(&letter.source, letter.job_offset).await?)
     }
 }
 

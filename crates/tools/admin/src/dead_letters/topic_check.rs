@@ -7,10 +7,17 @@ use crate::escape::on_one_line;
 
 /// The config of a share group that names the topic for its dead letters.
 pub const TOPIC_KEY: &str = "errors.deadletterqueue.topic.name";
+/// The config of a topic that allows dead letters.
+pub const ENABLE_KEY: &str = "errors.deadletterqueue.group.enable";
 const PREFIX_KEY: &str = "errors.deadletterqueue.topic.name.prefix";
 const DEFAULT_PREFIX: &str = "dlq.";
 /// The size in bytes that the header of a batch and the headers of one letter exceed.
 const LETTER_BYTES_MIN: u32 = 200;
+
+/// Returns the beginning that the brokers demand of the names of dead-letter topics, or its default if that is hidden.
+pub async fn topic_prefix(admin: &Admin) -> String {
+    broker_value(PREFIX_KEY, admin).await.unwrap_or_else(|| DEFAULT_PREFIX.to_owned())
+}
 
 /// Returns a warning if `topic` is known to take no dead letters. An empty name stands for no topic.
 pub async fn topic_warning(topic: &str, admin: &Admin) -> Option<String> {
@@ -43,7 +50,7 @@ async fn topic_fault(topic: &str, admin: &Admin) -> Option<&'static str> {
         return None;
     }
     match admin.describe_configs(&ConfigResource::Topic(topic.to_owned())).await {
-        Ok(configs) if value_of(&configs, "errors.deadletterqueue.group.enable") == Some("false") => {
+        Ok(configs) if value_of(&configs, ENABLE_KEY) == Some("false") => {
             Some("lacks errors.deadletterqueue.group.enable=true")
         }
         Ok(configs) => (value_of(&configs, "max.message.bytes")?.parse::<u32>().ok()? < LETTER_BYTES_MIN)

@@ -1,6 +1,6 @@
 //! [`GroupChangeError`]: the reasons why a group or its offsets can't be changed.
 
-use client::{ErrorCode, Refusal, RequestError, TopicPartition};
+use client::{ErrorCode, Offset, Refusal, RequestError, TopicPartition};
 
 /// The reason why a change of a group is refused, or has failed.
 #[derive(Debug, thiserror::Error)]
@@ -27,6 +27,9 @@ pub enum GroupChangeError {
     /// The offset of this partition is to be shifted, and the group has none there.
     #[error("{0} has no committed offset that could be shifted")]
     NothingToShift(TopicPartition),
+    /// The wanted offset lies beyond the end of this partition, and looks like a time since 1970.
+    #[error("nothing was changed, because {0} has no offset {1}, which looks like a timestamp")]
+    TimeAsOffset(TopicPartition, Offset),
     /// A partition has no leader.
     #[error("nothing was changed, because {0} has no leader that could report its offsets")]
     NoLeader(TopicPartition),

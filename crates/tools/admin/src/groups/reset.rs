@@ -13,6 +13,7 @@ use super::change_error::GroupChangeError;
 use super::removal::check_allowed;
 use super::reset_plan::{OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, new_offset};
 use super::stored_offsets::{CommitResults, StoredOffsets, check_readable};
+use crate::datetime::is_recent_as_seconds;
 
 /// The time that a plan gives the election of a leader.
 const ELECTION_TIME: Duration = Duration::from_secs(3);
@@ -154,6 +155,12 @@ async fn changes(
             at_time: of(&by_time),
             committed: committed.get(&partition).copied(),
         };
+        if let OffsetResetTarget::Offset(wanted) = target
+            && wanted > before.latest
+            && (is_recent_as_seconds(wanted.0) || is_recent_as_seconds(wanted.0 / 1_000))
+        {
+            return Err(GroupChangeError::TimeAsOffset(partition, wanted));
+        }
         let Some(after) = new_offset(target, before) else { return Err(GroupChangeError::NothingToShift(partition)) };
         let topic_id = ids.get(&partition.topic).copied().unwrap_or(TopicId::ZERO);
         changes.push(OffsetChange { partition, topic_id, before, after });

@@ -65,6 +65,11 @@ pub fn from_file(text: &str, group: &str) -> Result<Vec<(TopicPartition, Offset)
             && line.to_ascii_lowercase().contains("partition")
             && fields.iter().all(|field| field.parse::<i64>().is_err())
         {
+            if let Some(column) = fields.last().filter(|name| names_no_offset(name)) {
+                return Err(wrong(&format!(
+                    "the last column must have the offsets at which to continue, not `{column}`"
+                )));
+            }
             if !has_known_order(&fields) {
                 return Err(wrong("the columns must be topic,partition,offset or group,topic,partition,offset"));
             }
@@ -105,6 +110,12 @@ pub fn from_file(text: &str, group: &str) -> Result<Vec<(TopicPartition, Offset)
         _ if offsets.is_empty() => Err(InvalidInput::new("the file has no line topic,partition,offset")),
         _ => Ok(offsets.into_iter().collect()),
     }
+}
+
+/// Returns whether the name of a column says that it has lags or times.
+fn names_no_offset(column: &str) -> bool {
+    let column = column.to_ascii_lowercase();
+    ["lag", "time", "date"].iter().any(|word| column.contains(word)) && !column.starts_with("offset")
 }
 
 /// Returns whether the columns with these names are in the order in which the lines are read, as far as the names tell.
@@ -227,6 +238,10 @@ mod tests {
         assert_eq!(shown, [(0, 5), (1, 7)]);
         for wrong in ["t,0", "t,x,5", "t,0,-1", "a,b,c,d,e", "", "other,t,0,5", "t,0,5,x", "t,0,", "t,0,1.2E+09"] {
             assert!(from_file(wrong, "g").is_err(), "{wrong}");
+        }
+        for column in ["LAG", "timestamp", "offset,lag"] {
+            let error = from_file(&format!("topic,partition,{column}\nt,0,5"), "g").unwrap_err().to_string();
+            assert!(error.contains("the last column must have the offsets"), "{error}");
         }
         assert!(from_file("topic,offset,partition\nt,1,0", "g").unwrap_err().to_string().starts_with("line 1"));
         assert!(from_file("t,0,1\n\nt", "g").unwrap_err().to_string().starts_with("line 3"));

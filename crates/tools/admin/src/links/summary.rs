@@ -185,7 +185,6 @@ fn notes(status: &LinkStatus) -> Vec<String> {
             &report.unstarted_share_groups,
         ),
         problems::conflicting_groups(status).filter(|_| status.link.state.has_ended()).map(|problem| problem.text),
-        named("the link may not describe these groups, and copies none of their offsets", &report.denied_groups),
         named(
             "these share groups may get records again that they have finished beyond their stored start offsets",
             &report.repeating_groups,
@@ -216,7 +215,8 @@ fn notes(status: &LinkStatus) -> Vec<String> {
     ];
     let uncopied = uncopied_offsets(status).into_iter().filter(|_| report.uncopied_records > 0);
     let first = lacking_records(status).into_iter().chain(withheld(status)).chain(uncopied);
-    first.chain(notes.into_iter().flatten()).collect()
+    let hidden = super::hidden::results(status);
+    first.chain(hidden.items().iter().map(ToString::to_string)).chain(notes.into_iter().flatten()).collect()
 }
 
 /// Returns a sentence for each topic of which the source has further records, with the offsets at which these begin.

@@ -1,21 +1,22 @@
 //! Erases keys from compacted topics: deletes them, has each replica compact at once, and has the nodes search their
 //! files for the values (ADR 56).
 
+mod key_forms;
 mod places;
 mod replicas;
-
-use std::collections::BTreeSet;
+mod results;
 
 use client::{Client, RequestError, Topic};
-use schema::Framed;
-use serde_json::Value;
 
-use super::key_deletion::{self, KeyDeletion, KeyDeletionError, StoredKey, WantedKey, is_same_json};
-use crate::schemas::{Decoder, Encoder, Registry, RegistryError, Side};
+use super::key_deletion::{self, KeyDeletion, KeyDeletionError, StoredKey, WantedKey};
+use crate::schemas::Registry;
 use crate::topics::configs::TopicConfigs;
 use crate::topics::registry_topic::SchemaLoss;
+pub use key_forms::KeyForm;
+use key_forms::forms;
 pub use places::{Place, PlaceKind, other_places};
 pub use replicas::{Obstacle, ReplicaErasure};
+pub use results::{TOPIC, results, unfinished};
 
 /// The result of searching one topic for the keys.
 pub struct TopicSearch {
@@ -26,7 +27,7 @@ pub struct TopicSearch {
     /// The way in which the keys can leave the topic.
     pub remedy: Remedy,
     /// The bytes for which the nodes search their files.
-    pub forms: Vec<Vec<u8>>,
+    pub forms: Vec<KeyForm>,
 }
 
 /// The way in which an erasure treats a topic.
@@ -72,39 +73,4 @@ impl TopicSearch {
         };
         Ok(TopicSearch { topic, found, remedy, forms })
     }
-}
-
-/// Returns the bytes that `keys` may have in the files of `topic`, also in records that no consumer gets: those that
-/// were `found`, the given ones, and those under each schema of the topic's keys.
-async fn forms(
-    registry: &Registry,
-    topic: &str,
-    keys: &[WantedKey],
-    found: &[StoredKey],
-) -> Result<Vec<Vec<u8>>, RegistryError> {
-    let given = keys.iter().map(|(WantedKey::Text(bytes) | WantedKey::Bytes(bytes))| bytes);
-    let mut all: BTreeSet<_> = given.chain(found.iter().map(|stored| &stored.bytes)).cloned().collect();
-    let texts =
-        keys.iter().filter_map(|key| if let WantedKey::Text(text) = key { str::from_utf8(text).ok() } else { None });
-    let jsons: Vec<String> = texts.flat_map(|text| [text.to_owned(), Value::from(text).to_string()]).collect();
-    let (subject, mut decoder) = (Side::Key.subject(topic), Decoder::new(registry.clone()));
-    let versions = match jsons.is_empty() {
-        true => Vec::new(),
-        false => registry
-            .versions(&subject, true)
-            .await
-            .or_else(|error| if error.is_outage() { Err(error) } else { Ok(Vec::new()) })?,
-    };
-    for version in versions {
-        let encoder = Encoder::new(registry, &subject, Some(version), None).await?;
-        for (json, bytes) in jsons.iter().filter_map(|json| Some((json, encoder.encode(json).ok()?))) {
-            let Some(framed) = Framed::of(&bytes, None) else { continue };
-            // A default that the schema adds makes it another key.
-            if decoder.load_and_decode(Side::Key, &framed).await.json.is_ok_and(|decoded| is_same_json(&decoded, json))
-            {
-                all.insert(bytes);
-            }
-        }
-    }
-    Ok(all.into_iter().collect())
 }

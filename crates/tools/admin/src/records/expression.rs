@@ -10,7 +10,7 @@ use std::panic::AssertUnwindSafe;
 
 use cel::Value;
 use client::{RecordFilter, RecordParts};
-use expression::{CheckedExpression, Dialect};
+use expression::{CheckedExpression, Decimal, Dialect, Wanted};
 
 use crate::invalid_input::InvalidInput;
 use crate::json_layout;
@@ -75,7 +75,13 @@ impl Expression {
     /// Returns the value of the expression for `record`; `None` if it has none, as for a missing field. The numbers in
     /// a field keep all their digits.
     pub fn value_for(&self, record: &RecordParts<'_>) -> Option<ExpressionValue> {
-        let value = variables::to_json(&self.evaluate(record)?.ok()?);
+        let value = self.evaluate(record)?.ok()?;
+        if let Some(decimal) = Decimal::in_value(&value) {
+            let stored = stored_field(self.checked.tree(), record).map(|stored| stored.get().to_owned());
+            return Some(ExpressionValue::Json(stored.unwrap_or_else(|| decimal.to_string())));
+        }
+
+        let value = variables::to_json(&value);
         let may_be_rounded = value.is_f64() || value.is_array() || value.is_object();
         Some(match (may_be_rounded.then(|| stored_field(self.checked.tree(), record)).flatten(), value) {
             (Some(stored), _) => ExpressionValue::Json(json_layout::compact(stored.get())),
@@ -87,7 +93,12 @@ impl Expression {
 
     /// Returns `None` if the record has too many values.
     fn evaluate(&self, record: &RecordParts<'_>) -> Option<cel::ResolveResult> {
-        self.checked.evaluate(|name, wanted| variables::value_of(name, wanted, &self.topic, record))
+        let value_of = |name: &str, wanted: &Wanted| variables::value_of(name, wanted, &self.topic, record);
+        if variables::is_exact(record) {
+            self.checked.evaluate_exactly(value_of)
+        } else {
+            self.checked.evaluate(value_of)
+        }
     }
 }
 
@@ -145,6 +156,35 @@ mod tests {
             ("int(value.n.qty) / 2 + (offset + 2) / 2", "3"),
             ("value.n.qty / 0", ""),
             ("value.status * 2", ""),
+        ] {
+            let value = Expression::parse(text, "t").unwrap().value_for(&record);
+            assert_eq!(value, (!expected.is_empty()).then(|| ExpressionValue::Json(expected.to_owned())), "{text}");
+        }
+    }
+
+    #[test]
+    fn decimals_of_a_schema_are_exact() {
+        let mut record = RecordParts::default();
+        record.decoded.value = Some(
+            r#"{"net":0.10,"tax":0.20,"total":0.30,"cents":30,"big":12345678901234567.89,"all":[1.50,2],"to":"Bern"}"#,
+        );
+        for (text, expected) in [
+            ("value.net + value.tax == value.total && value.total == 0.1 + 0.2", "true"),
+            ("value.total - value.tax", "0.10"),
+            ("value.cents / 100 == value.total && value.total * 100 == value.cents", "true"),
+            ("value.big > 12345678901234567.88 && value.big < 12345678901234567.90", "true"),
+            ("value.big == 12345678901234567.88 || -value.big != -12345678901234567.89", "false"),
+            ("value.big + 0.01", "12345678901234567.90"),
+            ("value.big", "12345678901234567.89"),
+            ("value.tax in [0.2, 3] && 1.5 in value.all && value.all == [1.5, 2.0] && 'to' in value", "true"),
+            ("value.all.exists(one, one > 1 && one < 1.6) && value.to >= 'B' && value.to + '1.5' == 'Bern1.5'", "true"),
+            ("int(value.big) == 12345678901234567 && string(value.net) == '0.10' && double(value.tax) == 0.2", "true"),
+            ("value.total % 0.25", "0.05"),
+            ("value.net / 3 > 0.0333 && offset / 2 == 0 && -value.cents == -30", "true"),
+            ("value.all", "[1.50,2]"),
+            ("value.net / 0", ""),
+            ("value.net > 'a'", ""),
+            ("value.big * 1e300 * 1e300 * 1e300 * 1e300", ""),
         ] {
             let value = Expression::parse(text, "t").unwrap().value_for(&record);
             assert_eq!(value, (!expected.is_empty()).then(|| ExpressionValue::Json(expected.to_owned())), "{text}");

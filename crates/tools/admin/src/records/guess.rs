@@ -10,7 +10,7 @@ use uuid::{Uuid, Variant};
 pub use consumer_offsets::TOPIC as OFFSETS_TOPIC;
 
 use crate::schemas::Side;
-use input::as_text;
+pub(super) use input::as_text;
 
 /// A legible form of binary data.
 #[derive(Debug, PartialEq, Eq)]
@@ -27,10 +27,15 @@ pub fn of_record(topic: &str, side: Side, key: Option<&[u8]>, value: Option<&[u8
     match (side, topic) {
         (Side::Key, OFFSETS_TOPIC) => consumer_offsets::key(key?).map(of_group),
         (Side::Value, OFFSETS_TOPIC) => consumer_offsets::value(key?, value?).map(of_group),
-        // Many numbers happen to be valid messages, and keys are more often numbers.
-        (Side::Key, _) => as_integer(key?).or_else(|| of_bytes(key?)),
+        (Side::Key, _) => of_key(key?),
         (Side::Value, _) => of_bytes(value?),
     }
+}
+
+/// Returns the legible form of a key that an application has written.
+pub fn of_key(key: &[u8]) -> Option<Guess> {
+    // Many numbers happen to be valid messages, and keys are more often numbers.
+    as_integer(key).or_else(|| of_bytes(key))
 }
 
 /// Returns the legible form of `bytes`; `None` for text, and for bytes that fit no format.

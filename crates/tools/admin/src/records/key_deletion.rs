@@ -5,11 +5,12 @@
 //! has other bytes under each schema id. So a deletion reads the whole topic, and copies both from the records.
 
 mod error;
+mod json_text;
 mod key_types;
 mod search;
 mod wanted;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::{
@@ -17,12 +18,14 @@ use client::{
     Operation, Producer, ProducerRecord, Refusal, RequestError, SendError, Topic, TopicConfig,
 };
 
+use crate::results::{ItemResult, Results};
 use crate::schemas::{Registry, Side};
 use crate::topics::configs::{TopicConfigs, span};
 use crate::topics::registry_topic::SchemaLoss;
 pub use error::KeyDeletionError;
+pub use json_text::is_same_json;
 pub use search::StoredKey;
-pub use wanted::{WantedKey, is_same_json};
+pub use wanted::WantedKey;
 
 /// The settings of the search. It reads open and aborted transactions too, because most consumers do.
 pub(super) const READER: BatchReaderConfig = BatchReaderConfig {
@@ -82,6 +85,31 @@ impl KeyDeletion {
     /// Returns the stored keys that need a tombstone.
     pub fn live(&self) -> impl Iterator<Item = &StoredKey> {
         self.found.iter().filter(|stored| !stored.is_deleted)
+    }
+
+    /// Returns a failure for each key that no record has.
+    pub fn missing_keys(&self) -> Results {
+        let topic = &self.topic.name;
+        let missing = self.missing.iter();
+        missing.map(|key| ItemResult::not_found("key", key, format!("topic `{topic}` has no key `{key}`"))).collect()
+    }
+
+    /// Returns the result for each of `keys` that a record has. `written` is what [`KeyDeletion::apply`] has returned.
+    pub fn results(&self, keys: &[WantedKey], written: &[Result<Delivered, SendError>]) -> Results {
+        let mut by_position = BTreeMap::new();
+        for position in self.found.iter().flat_map(|stored| &stored.matches) {
+            by_position.insert(*position, ItemResult::done("key", &keys[*position]));
+        }
+
+        for (stored, result) in self.live().zip(written) {
+            let Err(error) = result else { continue };
+            for position in &stored.matches {
+                let key = &keys[*position];
+                let reason = format!("key `{key}` may remain in partition {}: {error}", stored.partition);
+                by_position.insert(*position, ItemResult::left("key", key, reason));
+            }
+        }
+        by_position.into_values().collect()
     }
 
     /// Writes the tombstones, and returns the result for each of [`KeyDeletion::live`].

@@ -11,8 +11,10 @@ use client::{
     Client, Consumer, ConsumerConfig, ConsumerRecord, Isolation, Offset, PollError, Reset, Start, TopicPartition,
 };
 
+use super::split_keys::SplitKeys;
+
 /// The number of keys in one pass. Their table takes about 100 MB.
-const KEYS_MAX: usize = 3_500_000;
+pub const KEYS_MAX: usize = 3_500_000;
 /// The number of times that a pass continues to the new end of the log. While it runs, a compaction may remove a record
 /// in favor of a later one.
 const CATCH_UPS_MAX: usize = 3;
@@ -46,14 +48,15 @@ impl LatestRecords {
         }
     }
 
-    /// Returns the last record of another key, unless that is a tombstone; `None` after the last key.
+    /// Returns the last record of another key, unless that is a tombstone; `None` after the last key. Gives all
+    /// records of the partition to `split_keys`.
     ///
     /// # Errors
     /// The partition can't be read.
-    pub async fn next(&mut self) -> Result<Option<ConsumerRecord>, PollError> {
+    pub async fn next(&mut self, mut split_keys: Option<&mut SplitKeys>) -> Result<Option<ConsumerRecord>, PollError> {
         loop {
             let Some(catch_ups) = self.catch_ups else {
-                self.note_offsets().await?;
+                self.note_offsets(split_keys.as_deref_mut()).await?;
                 continue;
             };
             while !self.offsets.by_hash.is_empty()
@@ -74,11 +77,14 @@ impl LatestRecords {
         }
     }
 
-    async fn note_offsets(&mut self) -> Result<(), PollError> {
+    async fn note_offsets(&mut self, mut split_keys: Option<&mut SplitKeys>) -> Result<(), PollError> {
         self.read_from(Start::Beginning).await?;
         for _ in 0..CATCH_UPS_MAX {
             while let Some(record) = self.consumer.next().await? {
                 self.offsets.note(&record);
+                if let Some(split_keys) = &mut split_keys {
+                    split_keys.note(&record);
+                }
             }
             self.read_from(self.position()).await?;
             if self.consumer.lag() == 0 {

@@ -1,9 +1,12 @@
 //! [`StartPosition`]: the value of `ottla consume --from`, and of the console's parameter `from`.
 
-use client::{Offset, Start, Timestamp};
+use client::{Offset, Start};
 
 use crate::datetime;
 use crate::invalid_input::InvalidInput;
+
+const EXPECTED: &str = "expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00 \
+                        or -1h, or @ and milliseconds since 1970";
 
 /// The first record that a consumer reads in each partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,30 +19,24 @@ pub enum StartPosition {
 
 /// Parses the value of the option `--from`: an offset, a time, `beginning`, `end`, or a number of last records.
 pub fn read_from(text: &str) -> Result<StartPosition, InvalidInput> {
-    let offset = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
-    let at = match text {
-        "beginning" => Some(Start::Beginning),
-        "end" => Some(Start::End),
-        text => offset(text).map(|number| Start::Offset(Offset(number))),
+    let start = match (text, text.parse::<i64>()) {
+        ("beginning", _) => Start::Beginning,
+        ("end", _) => Start::End,
+        (_, Ok(number)) if text.starts_with('-') => return Ok(StartPosition::Last(number.saturating_neg())),
+        (_, Ok(offset)) => Start::Offset(Offset(offset)),
+        _ if text.starts_with('@') && !text.starts_with("@-") => Start::Timestamp(datetime::parse_time(text)?),
+        _ => match datetime::parse_time(text) {
+            Ok(time) if !text.starts_with('@') => Start::Timestamp(time),
+            _ => return Err(InvalidInput::new(EXPECTED)),
+        },
     };
-    let last = || text.strip_prefix('-').and_then(offset).map(StartPosition::Last);
-    let time = || match text.strip_prefix('@') {
-        Some(ms) => offset(ms),
-        None => datetime::parse_or_ago(text).ok(),
-    };
-    let found = last()
-        .or(at.map(StartPosition::At))
-        .or_else(|| time().map(|ms| StartPosition::At(Start::Timestamp(Timestamp(ms)))));
-    found.ok_or_else(|| {
-        InvalidInput::new(
-            "expected beginning, end, an offset, -N for the last N records, a time such as 2026-11-21T14:00 or -1h, \
-             or @ and milliseconds since 1970",
-        )
-    })
+    Ok(StartPosition::At(start))
 }
 
 #[cfg(test)]
 mod tests {
+    use client::Timestamp;
+
     use super::*;
 
     #[test]

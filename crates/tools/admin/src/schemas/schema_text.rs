@@ -52,7 +52,7 @@ impl SchemaText {
     }
 
     /// Reads the schema in a response; `None` if a field is missing or the format is unknown.
-    pub(super) fn from_json(response: &Value) -> Option<SchemaText> {
+    pub fn from_json(response: &Value) -> Option<SchemaText> {
         let reference = |one: &Value| {
             let (name, subject) = (one["name"].as_str()?.to_owned(), one["subject"].as_str()?.to_owned());
             Some(Reference { name, subject, version: number(&one["version"])? })

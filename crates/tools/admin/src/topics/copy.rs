@@ -1,8 +1,9 @@
 //! Forks and undeletes topics, and finds what a user should know before.
 
-use client::{Admin, CallError, CopiedTopic, DeletedTopic, ErrorCode, Refusal, RequestError, Timestamp, TopicCopy};
+use client::{Admin, CallError, CopiedTopic, DeletedTopic, ErrorCode, Refusal, RequestError, TopicCopy};
 
 use super::configs::TopicConfigs;
+use super::fork_end::ForkEnd;
 use crate::formatting::{plural, size};
 
 /// The topic from which an undelete or a fork takes its records.
@@ -12,8 +13,8 @@ pub enum CopySource {
     /// A topic that exists.
     Existing {
         name: String,
-        /// The time at which the copy ends; `None` for all records.
-        until: Option<Timestamp>,
+        /// The end of the copy; `None` for all records.
+        end: Option<ForkEnd>,
     },
 }
 
@@ -43,13 +44,24 @@ impl CopySource {
     pub async fn copy(&self, admin: &Admin, copy: &TopicCopy) -> Result<CopiedTopic, RequestError> {
         match self {
             CopySource::Deleted(deleted) => admin.undelete_topic(deleted, copy).await,
-            CopySource::Existing { name, until } => admin.fork_topic(name, *until, copy).await,
+            CopySource::Existing { name, end: Some(ForkEnd { offsets: Some(ends), .. }) } => {
+                admin.fork_topic_at(name, ends, copy).await
+            }
+            CopySource::Existing { name, end } => admin.fork_topic(name, end.as_ref().map(|end| end.until), copy).await,
+        }
+    }
+
+    /// Returns the end of a fork at a time; `None` if the copy has all records.
+    pub fn end(&self) -> Option<&ForkEnd> {
+        match self {
+            CopySource::Deleted(_) => None,
+            CopySource::Existing { end, .. } => end.as_ref(),
         }
     }
 
     /// Returns a warning if the source is known to be compacted, and the copy ends at an earlier time.
     pub async fn compaction_warning(&self, admin: &Admin) -> Option<String> {
-        let CopySource::Existing { name, until: Some(_) } = self else { return None };
+        let CopySource::Existing { name, end: Some(_) } = self else { return None };
         // A fork needs no permission to read the configs.
         let (_, configs) = admin.describe_topic_configs(&[name.as_str()]).await.ok()?.pop()?;
         let warning = "is compacted: the copy lacks the values that compaction has removed since that time";

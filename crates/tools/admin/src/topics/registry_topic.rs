@@ -31,8 +31,8 @@ pub enum SchemaLoss {
     Renaming,
     /// The deletion of the oldest records.
     DeletedRecords,
-    /// A record with a null value.
-    Tombstone,
+    /// A record that the registry has not written.
+    Write,
     /// A config by which retention may delete records.
     Retention,
 }
@@ -65,7 +65,7 @@ impl SchemaLoss {
             SchemaLoss::Discard => "discarding the deleted topic loses all schemas permanently",
             SchemaLoss::Renaming => "an undelete under another name takes all schemas from the registry",
             SchemaLoss::DeletedRecords => "deleting its records loses schemas permanently",
-            SchemaLoss::Tombstone => "a tombstone there deletes a schema permanently",
+            SchemaLoss::Write => "a record there may replace or delete a schema permanently",
             SchemaLoss::Retention => "unless the topic has cleanup.policy=compact, retention deletes schemas",
         }
     }

@@ -1,9 +1,12 @@
 //! Reads the operator's rules for topics, and finds the topics that break them.
 
+mod mistakes;
+
 use std::collections::BTreeMap;
 
-use client::{Admin, ConfigResource, RequestError};
+use client::{Admin, ConfigResource, ErrorCode, NewTopic, RequestError};
 pub use metadata::topic_rules::{MESSAGE_SUFFIX, PREFIX, TopicFacts, TopicRule};
+pub use mistakes::check_new;
 
 /// The number of topics whose configs one request describes.
 const TOPICS_PER_REQUEST: usize = 200;
@@ -15,6 +18,21 @@ const TOPICS_PER_REQUEST: usize = 200;
 pub async fn configs(admin: &Admin) -> Result<BTreeMap<String, String>, RequestError> {
     let all = admin.describe_configs(&ConfigResource::AllBrokers).await?.into_iter();
     Ok(all.filter(|one| one.key.starts_with(PREFIX)).filter_map(|one| Some((one.key, one.value?))).collect())
+}
+
+/// Returns whether the rule `name` has refused the request that ended with `error`.
+pub fn is_refusal_by(error: &RequestError, name: &str) -> bool {
+    error.code() == Some(ErrorCode::POLICY_VIOLATION) && error.to_string().contains(&format!("rule `{name}`: "))
+}
+
+/// Returns the refusal with the rule's name, if `error` shows that a rule has refused the automatic creation of
+/// `topic`. The response to the client that has caused it has no room for a message.
+pub async fn explain_refusal(admin: &Admin, topic: &str, error: &RequestError) -> Option<RequestError> {
+    if error.code() != Some(ErrorCode::POLICY_VIOLATION) {
+        return None;
+    }
+    let refusal = admin.validate_topic(&NewTopic::new(topic)).await.err()?;
+    (refusal.code() == Some(ErrorCode::POLICY_VIOLATION)).then_some(refusal)
 }
 
 /// Returns each topic that breaks any of `rules` for `user`, with the violation.

@@ -12,15 +12,18 @@ use crate::manifest::{ClusterState, Setting};
 use crate::part::Part;
 
 /// Returns the state of the cluster. A part that is left out, or that the brokers don't support, comes from `earlier`.
+/// So do the configs of the groups that ACLs hide, which are added to `hidden_groups`.
 pub async fn read_cluster_state(
     admin: &Admin,
     earlier: &ClusterState,
     options: &CopyOptions,
     warnings: &mut Vec<CopyWarning>,
+    hidden_groups: &mut BTreeSet<String>,
 ) -> Result<ClusterState, BackupError> {
     let mut state = earlier.clone();
     if options.has(Part::Settings) {
-        state.settings = all_settings(admin, &earlier.settings).await.map_err(BackupError::of_part(Part::Settings))?;
+        let settings = all_settings(admin, &earlier.settings, hidden_groups).await;
+        state.settings = settings.map_err(BackupError::of_part(Part::Settings))?;
     }
     if options.has(Part::Quotas) {
         state.quotas = read_quotas(admin).await.map_err(BackupError::of_part(Part::Quotas))?;
@@ -42,7 +45,11 @@ pub async fn read_cluster_state(
     Ok(state)
 }
 
-async fn all_settings(admin: &Admin, earlier: &[Setting]) -> Result<Vec<Setting>, RequestError> {
+async fn all_settings(
+    admin: &Admin,
+    earlier: &[Setting],
+    hidden_groups: &mut BTreeSet<String>,
+) -> Result<Vec<Setting>, RequestError> {
     let mut settings = read_settings(admin, None).await?;
     // The controller stores this default when a second broker joins. A client that sets it would switch off the higher
     // value for topics with three replicas.
@@ -55,10 +62,23 @@ async fn all_settings(admin: &Admin, earlier: &[Setting]) -> Result<Vec<Setting>
             Ok(of_group) => settings.extend(of_group),
             // Before Kafka 4, groups have no configs.
             Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => break,
+            Err(error) if is_denied(&error) && is_hidden(admin, group).await => {
+                settings.extend(earlier.iter().filter(|setting| setting.group.as_ref() == Some(group)).cloned());
+                hidden_groups.insert(group.clone());
+            }
             Err(error) => return Err(error),
         }
     }
     Ok(settings)
+}
+
+/// Returns whether the user may not even describe `group`. A user who only lacks DescribeConfigs was set up wrongly.
+async fn is_hidden(admin: &Admin, group: &str) -> bool {
+    admin.last_committed_offsets(group).await.is_err_and(|error| is_denied(&error))
+}
+
+fn is_denied(error: &RequestError) -> bool {
+    error.code() == Some(ErrorCode::GROUP_AUTHORIZATION_FAILED)
 }
 
 /// Returns the credentials of all users. Requests the export, which needs Ottla and ClusterAction, only if the

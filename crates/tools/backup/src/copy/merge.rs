@@ -60,7 +60,8 @@ pub fn merge(
     results: Vec<Result<CopiedPartition, BackupError>>,
     options: &CopyOptions,
 ) -> CopyReport {
-    let Source { topics, listed, high_watermarks, schema_topic, read_by, cluster, mut warnings, failures } = source;
+    let Source { topics, listed, high_watermarks, schema_topic, read_by, cluster, hidden, mut warnings, failures } =
+        source;
     let read_by = Some(read_by);
     let mut manifest = Manifest { run, time, read_by, cluster, schema_topic, ..earlier.clone() };
     manifest.earlier_runs.extend((earlier.run > 0).then(|| earlier.latest_run()));
@@ -70,7 +71,10 @@ pub fn merge(
             warnings.push(CopyWarning::Deleted { label: copy.label() });
         }
     }
-    manifest.has_limited_rights = warnings.iter().any(|warning| matches!(warning, CopyWarning::LimitedPermissions));
+    let sees_all = hidden.is_nothing();
+    manifest.has_limited_rights = hidden.may_be_more;
+    manifest.hidden_topics = hidden.topics;
+    manifest.hidden_groups = hidden.groups.into_iter().collect();
     let continued = continued(&manifest);
     let mut earlier_copies: Vec<Option<TopicCopy>> = manifest.topics.drain(..).map(Some).collect();
     let (complete_as_of, foreign_files) = (None, Vec::new());
@@ -93,7 +97,6 @@ pub fn merge(
     let failed = report.failures.iter().map(|(name, _)| name.as_str());
     let settled = offsets::settle(&mut report.manifest, earlier, &read, &high_watermarks, failed.collect());
     report.warnings.extend(settled.warning);
-    let sees_all = !report.manifest.has_limited_rights;
     let is_whole = sees_all && options.topics.is_empty() && options.has(Part::Topics) && options.has(Part::Offsets);
     report.complete_as_of = settled.consistent_as_of.filter(|_| is_whole && report.failures.is_empty());
     report

@@ -14,7 +14,7 @@ use super::options::CopyOptions;
 use super::warning::CopyWarning;
 use crate::cut::configs::CopiedConfigs;
 use crate::cut::decisions::is_repartition;
-use crate::cut::{Cut, OFFSETS_TOPIC, TopicCut, stable_ends};
+use crate::cut::{Cut, TopicCut, hidden, stable_ends};
 use crate::error::BackupError;
 use crate::manifest::{ClusterState, GROWN_REPLICAS, GroupOffset, Manifest, MirrorCheckpoint};
 use crate::part::Part;
@@ -36,9 +36,19 @@ pub struct Source {
     /// The time by which the cut and the configs were read.
     pub read_by: Timestamp,
     pub cluster: ClusterState,
+    pub hidden: Hidden,
     pub warnings: Vec<CopyWarning>,
     /// The topics that can't be read, with the reasons.
     pub failures: Vec<(String, BackupError)>,
+}
+
+/// The topics and groups that ACLs hide from the user of a run.
+#[derive(Default)]
+pub struct Hidden {
+    pub topics: Vec<String>,
+    pub groups: BTreeSet<String>,
+    /// `true` if the user may not list all topics or groups.
+    pub may_be_more: bool,
 }
 
 /// A topic of the cluster at the start of a run.
@@ -64,9 +74,11 @@ impl Source {
     /// Reads the state of the cluster. Parts that are left out get their values from `earlier`.
     pub async fn read(admin: &Admin, earlier: &Manifest, options: &CopyOptions) -> Result<Source, BackupError> {
         let all = admin.list_topics().await?;
-        check_topics(&all, earlier, options)?;
+        check_topics(admin, &all, earlier, options).await?;
         let mut source = Source::default();
-        source.cluster = read_cluster_state(admin, &earlier.cluster, options, &mut source.warnings).await?;
+        source.cluster =
+            read_cluster_state(admin, &earlier.cluster, options, &mut source.warnings, &mut source.hidden.groups)
+                .await?;
         // The groups of the chosen topics may write to other topics of the backup, so the cut covers those too.
         let copied: BTreeSet<TopicId> = earlier.current().map(|copy| copy.id).collect();
         let is_watched = |topic: &Topic| options.has(Part::Topics) && copied.contains(&topic.id);
@@ -83,13 +95,15 @@ impl Source {
         source.topics.retain(|topic| source.listed.contains_key(&topic.id));
         // Repartition topics come first, because Kafka Streams deletes the records of the cut within seconds.
         source.topics.sort_by_key(|topic| !is_repartition(&topic.name));
-        source.note_hidden_topics(admin, earlier, options).await?;
+        source.note_denied_copies(admin, earlier, options).await?;
+        source.note_hidden(admin, earlier, options).await?;
         Ok(source)
     }
 
     /// Adds the topics in `cut` that the run copies, after a wait for their open transactions.
     async fn add_topics(&mut self, admin: &Admin, cut: Cut, options: &CopyOptions) -> Result<(), RequestError> {
-        let Cut { topics, failures, unfinished, schema_topic, .. } = cut;
+        let Cut { topics, failures, unfinished, schema_topic, denied_groups } = cut;
+        self.hidden.groups.extend(denied_groups.into_iter().map(|(group, _)| group));
         self.schema_topic = schema_topic;
         self.high_watermarks = topics.iter().map(|of| (of.topic.id, of.high_watermarks.clone())).collect();
         let unfinished = unfinished.into_iter().filter(|name| options.has_topic(name));
@@ -125,7 +139,7 @@ impl Source {
 
     /// Reports the copied topics that the user may no longer describe as failures. The list of all topics lacks them,
     /// so they would otherwise count as deleted.
-    async fn note_hidden_topics(
+    async fn note_denied_copies(
         &mut self,
         admin: &Admin,
         earlier: &Manifest,
@@ -133,20 +147,55 @@ impl Source {
     ) -> Result<(), RequestError> {
         let unlisted = earlier.current().filter(|copy| !self.listed.contains_key(&copy.id));
         let unlisted: BTreeMap<&str, TopicId> = unlisted.map(|copy| (copy.name.as_str(), copy.id)).collect();
-        // Each user who may describe all topics may describe the topic of the offsets, whether it exists or not.
-        let names: Vec<&str> = unlisted.keys().copied().chain([OFFSETS_TOPIC]).collect();
-        for (name, described) in admin.describe_topics(&names).await? {
-            let refusal = described.err().filter(|refusal| refusal.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-            match (refusal, unlisted.get(name.as_str())) {
-                (None, _) => {}
-                (Some(_), None) => self.warnings.push(CopyWarning::LimitedPermissions),
-                (Some(refusal), Some(id)) => {
-                    self.listed.insert(*id, name.clone());
-                    self.failures.extend(options.has_topic(&name).then(|| (name, refusal.into())));
+        if unlisted.is_empty() {
+            return Ok(());
+        }
+
+        for (name, described) in admin.describe_topics(&Vec::from_iter(unlisted.keys().copied())).await? {
+            if let Err(refusal) = described
+                && refusal.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                && let Some(id) = unlisted.get(name.as_str())
+            {
+                self.listed.insert(*id, name.clone());
+                if options.has_topic(&name) {
+                    self.failures.push((name, refusal.into()));
                 }
             }
         }
         Ok(())
+    }
+
+    /// Notes the topics that ACLs hide, and lets the hidden groups keep the offsets that `earlier` has for them.
+    async fn note_hidden(
+        &mut self,
+        admin: &Admin,
+        earlier: &Manifest,
+        options: &CopyOptions,
+    ) -> Result<(), RequestError> {
+        let topics = hidden::topics(admin).await?;
+        let misses_groups = options.has(Part::Offsets) && !hidden::lists_all_groups(admin).await?;
+        self.hidden.may_be_more = topics.is_none() || misses_groups;
+        self.hidden.topics = topics.unwrap_or_default();
+        // A topic with an earlier copy is a failure.
+        self.hidden.topics.retain(|name| earlier.current().all(|copy| copy.name != *name));
+
+        if self.hidden.groups.is_empty() {
+            return Ok(());
+        }
+        for topic in &mut self.topics {
+            let copy = earlier.copies_named(&topic.name).filter(|copy| copy.id == topic.id).last();
+            let (Some(offsets), Some(copy)) = (&mut topic.offsets, copy) else { continue };
+            let of_hidden = copy.offsets.iter().filter(|offset| self.hidden.groups.contains(&offset.group));
+            offsets.extend(of_hidden.filter(|offset| (offset.partition.0 as usize) < topic.bounds.len()).cloned());
+        }
+        Ok(())
+    }
+}
+
+impl Hidden {
+    /// Returns whether ACLs are known to hide nothing.
+    pub fn is_nothing(&self) -> bool {
+        self.topics.is_empty() && self.groups.is_empty() && !self.may_be_more
     }
 }
 
@@ -190,12 +239,20 @@ fn is_copyable(topic: &Topic) -> bool {
 }
 
 /// Checks that `all` has the topics that `options` name, and that the chosen topics have ids.
-fn check_topics(all: &[Topic], earlier: &Manifest, options: &CopyOptions) -> Result<(), BackupError> {
+async fn check_topics(
+    admin: &Admin,
+    all: &[Topic],
+    earlier: &Manifest,
+    options: &CopyOptions,
+) -> Result<(), BackupError> {
     let copyable = || all.iter().filter(|topic| is_copyable(topic));
     // A topic that was deleted after an earlier run must not stop the backups of the others.
     let is_known = |name: &str| copyable().any(|topic| topic.name == name) || earlier.find(name).is_some();
     if let Some(unknown) = options.topics.iter().find(|name| !is_known(name)) {
-        return Err(BackupError::NotInCluster(unknown.clone()));
+        return Err(match admin.describe_topics(&[unknown]).await?.pop() {
+            Some((_, Err(refusal))) if refusal.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED => refusal.into(),
+            _ => BackupError::NotInCluster(unknown.clone()),
+        });
     }
     match copyable().find(|topic| options.has_topic(&topic.name) && topic.id == TopicId::ZERO) {
         Some(topic) => Err(BackupError::NoTopicId(topic.name.clone())),

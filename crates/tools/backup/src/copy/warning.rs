@@ -56,9 +56,6 @@ pub enum CopyWarning {
     /// The topic with this name is being restored, and can't be read.
     #[error("topic `{0}` is left out, because its restore is unfinished")]
     Unfinished(String),
-    /// The user may not describe all topics, so the cluster may have topics and groups that the run has not seen.
-    #[error("the backup may lack topics and groups, because its user may not describe all topics")]
-    LimitedPermissions,
     /// The offsets of groups that the run has read may be ahead of the records in the topics with these names.
     #[error(
         "groups keep their last consistent offsets, because the backup lacks records that they may have written to {}",

@@ -70,7 +70,8 @@ macro_rules! scalars {
 objects! {
     Manifest {
         cluster_id, run, time, topics, cluster;
-        read_by, failures, left_out, has_limited_rights, schema_topic, is_cut_pending, earlier_runs
+        read_by, failures, left_out, has_limited_rights, schema_topic, is_cut_pending, earlier_runs,
+        hidden_topics, hidden_groups
     }
     FailedTopic { name, reason }
     EarlierRun { run, time, read_by }

@@ -1,5 +1,6 @@
 //! The choices for a restore.
 
+use client::CutChoice;
 use record::Timestamp;
 
 use crate::part::Part;
@@ -12,6 +13,8 @@ pub struct RestoreOptions {
     pub topics: Vec<String>,
     /// The name of the restored topic if there is only one; `None` for its old name.
     pub new_name: Option<String>,
+    /// `true` to give groups their offsets in a topic that gets a new name. They would otherwise lag on it for good.
+    pub with_offsets: bool,
     /// The parts to leave out.
     pub without: Vec<Part>,
     /// The replication factor; `None` for the factor of the copied topic, limited to the number of brokers. A topic
@@ -23,6 +26,9 @@ pub struct RestoreOptions {
     pub with_expired: bool,
     /// The time up to which records are restored, with the offsets, configs and ACLs of the last run before it.
     pub until: Option<Timestamp>,
+    /// The end of partitions whose timestamps are out of order at `until`. Without a choice the plan has the early
+    /// ends, and [`PlannedTopic::cut_counts`](super::PlannedTopic::cut_counts) says whether they need one.
+    pub cut: Option<CutChoice>,
     /// `true` to give groups the offsets that were read last, even if the backup may lack what the groups wrote.
     pub latest_offsets: bool,
     /// `true` to leave out topics that exist, instead of refusing the restore.

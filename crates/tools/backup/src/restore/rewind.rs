@@ -2,9 +2,11 @@
 
 use std::collections::HashSet;
 
+use client::{CutChoice, CutCounts};
 use record::{BatchHeader, Offset, PartitionIndex, Timestamp, TopicId};
 
 use super::options::RestoreOptions;
+use super::partition_end::{EndSearch, PartitionEnd};
 use super::transactions::{PartitionTransactions, match_commits};
 use crate::copy::TRANSACTION_TIMEOUT;
 use crate::cut::decisions::held_offsets;
@@ -18,6 +20,8 @@ use crate::repository::Repository;
 pub struct Rewind {
     /// The time up to which records are restored.
     pub until: Timestamp,
+    /// The end of partitions whose timestamps are out of order.
+    pub choice: Option<CutChoice>,
     /// `false` if the backup has no run before `until`. The state is then that of its oldest run, and groups begin at
     /// the log start offsets.
     pub is_run_before: bool,
@@ -36,11 +40,18 @@ pub struct Rewind {
 pub struct CutOff {
     pub records: u64,
     pub bytes: u64,
+    /// The records in which the ends differ from the time; `None` if no batch is later than the time.
+    pub counts: Option<CutCounts>,
 }
 
 impl Rewind {
     /// Reads the state of the last run of `manifest` before `until`.
-    pub(super) fn read(repository: &Repository, manifest: &Manifest, until: Timestamp) -> Result<Rewind, BackupError> {
+    pub(super) fn read(
+        repository: &Repository,
+        manifest: &Manifest,
+        until: Timestamp,
+        choice: Option<CutChoice>,
+    ) -> Result<Rewind, BackupError> {
         let runs = [&manifest.earlier_runs[..], &[manifest.latest_run()]].concat();
         let before = manifest.last_run_before(until);
         let run = before.as_ref().unwrap_or(&runs[0]).run;
@@ -51,7 +62,7 @@ impl Rewind {
         let compacted = manifest.topics.iter().filter(|copy| copy.is_compacted()).map(|copy| copy.id).collect();
         let known_runs = runs.iter().map(|one| one.run).chain(manifest.topics.iter().map(|copy| copy.first_run));
         let next_run = known_runs.filter(|later| *later > run).min();
-        Ok(Rewind { until, is_run_before: before.is_some(), state, next_run, next_topics, compacted })
+        Ok(Rewind { until, choice, is_run_before: before.is_some(), state, next_run, next_topics, compacted })
     }
 
     /// Fails if `manifest` lacks the copy that a restored topic had at the time. A later copy would lack what was
@@ -217,8 +228,8 @@ impl Rewind {
         next.missed_end.max(pruned_end.min(latest.missed_end))
     }
 
-    /// Ends each partition of `copy` before its first batch that is later than the time, unless the run or
-    /// `transactions` show that the batch was there.
+    /// Ends each partition of `copy` at the time. A later batch stays if the run or `transactions` show that it was
+    /// there.
     pub(super) fn cut(
         &self,
         repository: &Repository,
@@ -231,7 +242,9 @@ impl Rewind {
             let (topic, partition) = (copy.id, &mut copy.partitions[index.0 as usize]);
             partition.missed_end = missed_end;
             let read = |file: &DataFile| repository.read_file(topic, index, file);
-            if let Some(end) = end_before_later_batch(partition, floor, self.until, read)? {
+            let search = EndSearch { partition, floor, open: &found.open, until: self.until, choice: self.choice };
+            if let Some(PartitionEnd { offset: end, counts }) = search.run(read)? {
+                cut_off.counts.get_or_insert_default().add(counts);
                 partition.files.retain(|file| file.start < end);
                 (partition.start, partition.end, partition.high_watermark) = (partition.start.min(end), end, end);
             }
@@ -270,28 +283,4 @@ fn add_later_groups(copy: &mut TopicCopy, later: &[GroupOffset]) {
 fn rewind_groups(copy: &mut TopicCopy) {
     copy.offsets = held_offsets(copy.latest_offsets(), &[], &copy.consistent_starts());
     copy.held = None;
-}
-
-/// Returns the end of the batches of `partition` before the first one from `floor` on that is later than `until`;
-/// `None` if there is no such batch. `read` returns the content of a data file.
-fn end_before_later_batch(
-    partition: &PartitionCopy,
-    floor: Offset,
-    until: Timestamp,
-    read: impl Fn(&DataFile) -> Result<Vec<u8>, BackupError>,
-) -> Result<Option<Offset>, BackupError> {
-    // A log that ended in the gap of a compaction would need a marker, which kafka-go takes for a record.
-    let mut end = floor.max(partition.start);
-    for file in partition.files_from(floor) {
-        if file.max_timestamp > until || file.markers > 0 {
-            for header in record::batches(&read(file)?).map_while(Result::ok).map(|batch| *batch.header()) {
-                if header.base_offset >= floor && header.max_timestamp > until {
-                    return Ok(Some(end.min(header.base_offset)));
-                }
-                end = end.max(header.next_offset());
-            }
-        }
-        end = end.max(file.end);
-    }
-    Ok(None)
 }

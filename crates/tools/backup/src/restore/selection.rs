@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use record::PartitionIndex;
+use client::CutChoice;
+use record::{PartitionIndex, Timestamp};
 
 use super::options::RestoreOptions;
 use super::rewind::{CutOff, Rewind};
@@ -29,6 +30,10 @@ pub struct ChosenCopy {
     /// `true` if the copy or the restored topic is that of the schema registry.
     pub skips_schema_ids: bool,
     pub cut_off: CutOff,
+    /// The time from which the copy may have records that the cluster has erased since.
+    pub copied_since: Timestamp,
+    /// The groups that get no offsets, because the topic gets another name.
+    pub groups_left_alone: BTreeSet<String>,
     /// The transactions whose batches are left out of each partition.
     pub open: HashMap<PartitionIndex, OpenTransactions>,
     pub lacks: Vec<Lack>,
@@ -71,8 +76,14 @@ pub fn choose(
             }
             risks.extend(rewind.is_later_copy(&copy).then_some(RestoreRisk::LaterCopy));
             restore_id += &format!("+until{}", rewind.until.0);
+            if rewind.choice == Some(CutChoice::Late) {
+                restore_id += "+late";
+            }
         }
         restore_id += reduce(&mut copy, options, &mut risks);
+        let is_side_copy = name != stored.name && !options.with_offsets;
+        let groups_left_alone = if is_side_copy { take_groups(&mut copy) } else { BTreeSet::new() };
+        let copied_since = manifest.time_of_run(copy.first_run).unwrap_or(Timestamp(0)).min(copy.time);
         let is_outdated = copy.state == CopyState::Replaced && copy.is_compacted();
         risks.extend(is_outdated.then_some(RestoreRisk::ReplacedKeys));
         let lacks = manifest.lacks_of(&copy);
@@ -82,10 +93,28 @@ pub fn choose(
             // The record that skips the ids takes this offset, at which a later run may have added a schema.
             restore_id += &format!("+ids{}", copy.partitions[0].end);
         }
-        chosen.push(ChosenCopy { copy, name, restore_id, has_schemas, skips_schema_ids, cut_off, open, lacks, risks });
+        chosen.push(ChosenCopy {
+            copy,
+            name,
+            restore_id,
+            has_schemas,
+            skips_schema_ids,
+            cut_off,
+            copied_since,
+            groups_left_alone,
+            open,
+            lacks,
+            risks,
+        });
     }
     note_uneven_ends(&mut chosen);
     Ok(chosen)
+}
+
+/// Takes the offsets of all groups out of `copy`, and returns the ids of those groups.
+fn take_groups(copy: &mut TopicCopy) -> BTreeSet<String> {
+    copy.held = None;
+    copy.offsets.drain(..).map(|offset| offset.group).collect()
 }
 
 /// Adds a risk to each copy with transactions if some copies end earlier than others: at an open transaction, or

@@ -1,8 +1,8 @@
 //! Plans the topics of a restore in a cluster: which are created or continued, and with which replicas and configs.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use client::{Admin, ConfigResource, HAS_OFFSETS, NewTopic, Topic, UNFINISHED_RESTORE};
+use client::{Admin, ConfigResource, CutCounts, HAS_OFFSETS, NewTopic, Topic, UNFINISHED_RESTORE};
 use record::{PartitionIndex, Timestamp, TopicId};
 
 use super::options::RestoreOptions;
@@ -33,6 +33,12 @@ pub struct PlannedTopic {
     pub records: u64,
     /// The size in bytes of the batches with these records.
     pub bytes: u64,
+    /// The records in which the ends differ from the time of the restore; `None` if no record is later than it.
+    pub cut_counts: Option<CutCounts>,
+    /// The time from which the copy may have records that the cluster has erased since.
+    pub copied_since: Timestamp,
+    /// The groups that get no offsets, because the topic gets another name.
+    pub groups_left_alone: BTreeSet<String>,
     /// The things that the copy lacks.
     pub lacks: Vec<Lack>,
     /// The ways in which the restored topic may differ from what the operator expects.
@@ -58,7 +64,7 @@ pub async fn plan(
     for chosen in chosen {
         let mut target = new_topic(&chosen, options, brokers);
         let may_lack_growth = may_lack_growth(&chosen, options, brokers);
-        let ChosenCopy { copy, restore_id, cut_off, open, lacks, mut risks, skips_schema_ids, .. } = chosen;
+        let ChosenCopy { copy, cut_off, mut risks, .. } = chosen;
         let unfinished = present.get(&target.name);
         let mut replicas = target.replication_factor.expect("a planned topic begins with a number of replicas");
         // Before the validation, because the cluster's rules for topics may refuse the copy's number of replicas.
@@ -75,7 +81,7 @@ pub async fn plan(
         };
         if let Some(topic) = unfinished {
             match configs.get(UNFINISHED_RESTORE).map(|value| value.trim_end_matches(HAS_OFFSETS)) {
-                Some(id) if id == restore_id && topic.partitions.len() == copy.partitions.len() => {}
+                Some(id) if id == chosen.restore_id && topic.partitions.len() == copy.partitions.len() => {}
                 // Left out, the topic would continue refusing its clients.
                 Some(_) => return Err(BackupError::OtherRestore(target.name)),
                 None => {
@@ -95,16 +101,19 @@ pub async fn plan(
         planned.push(PlannedTopic {
             copy,
             target,
-            restore_id,
+            restore_id: chosen.restore_id,
             replicas,
             may_lack_growth,
             unfinished,
             records,
             bytes,
-            lacks,
+            cut_counts: cut_off.counts,
+            copied_since: chosen.copied_since,
+            groups_left_alone: chosen.groups_left_alone,
+            lacks: chosen.lacks,
             risks,
-            skips_schema_ids,
-            open,
+            skips_schema_ids: chosen.skips_schema_ids,
+            open: chosen.open,
         });
     }
     if existing.is_empty() || options.skip_existing {

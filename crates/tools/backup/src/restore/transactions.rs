@@ -13,24 +13,28 @@ use record::{BatchHeader, Offset, ProducerEpoch, ProducerId, Timestamp};
 /// The time in milliseconds within which the markers of one transaction are expected to be written.
 const COMMIT_MS_MAX: i64 = 1_000;
 
-/// The transactions of one partition that were open at the time: the first offset of each, by its producer.
+/// The transactions of one partition that were open at the time, each with its first offset, and the later ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct OpenTransactions(HashMap<ProducerId, Offset>);
+pub struct OpenTransactions {
+    firsts: HashMap<ProducerId, Offset>,
+    /// The offset from which the transactions of all producers are later than the time.
+    all_from: Option<Offset>,
+}
 
 impl OpenTransactions {
     /// Returns whether the batch belongs to one of the transactions, or to a later one of their producers.
     pub fn has(&self, header: &BatchHeader) -> bool {
-        let first = self.0.get(&header.producer_id);
-        header.attributes.is_transactional() && first.is_some_and(|first| *first <= header.base_offset)
+        let first = self.firsts.get(&header.producer_id).copied().or(self.all_from);
+        header.attributes.is_transactional() && first.is_some_and(|first| first <= header.base_offset)
     }
 
     /// Returns the lowest offset of the transactions.
     pub fn start(&self) -> Option<Offset> {
-        self.0.values().copied().min()
+        self.firsts.values().copied().chain(self.all_from).min()
     }
 
     fn add(&mut self, producer: ProducerId, first: Offset) {
-        self.0.entry(producer).and_modify(|known| *known = first.min(*known)).or_insert(first);
+        self.firsts.entry(producer).and_modify(|known| *known = first.min(*known)).or_insert(first);
     }
 }
 
@@ -81,6 +85,7 @@ impl PartitionTransactions {
     /// were open at `until` have ended.
     pub fn read(headers: impl Iterator<Item = BatchHeader>, markers_from: Offset, until: Timestamp) -> Self {
         let (mut found, mut late_from) = (Self::default(), None);
+        let mut all_from = None;
         let (mut under_way, mut earlier) = (HashMap::<ProducerId, BatchHeader>::new(), HashMap::new());
         for header in headers.filter(|header| header.attributes.is_transactional()) {
             let (producer, offset) = (header.producer_id, header.base_offset);
@@ -99,12 +104,14 @@ impl PartitionTransactions {
                     earlier.insert(producer, commit);
                 }
                 if ms_late > COMMIT_MS_MAX && under_way.values().all(|first| Some(first.base_offset) > late_from) {
+                    all_from = Some(header.next_offset());
                     break;
                 }
             }
         }
         found.commits.extend(earlier.into_values());
-        let under_way = OpenTransactions(under_way.iter().map(|(id, first)| (*id, first.base_offset)).collect());
+        let firsts = under_way.iter().map(|(id, first)| (*id, first.base_offset)).collect();
+        let under_way = OpenTransactions { firsts, all_from };
         match late_from {
             Some(_) => found.open = under_way,
             None => found.first_unknown = found.first_unknown.or(under_way.start()),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use record::{BrokerId, Offset, PartitionIndex, Timestamp, TopicId};
 use tokio::time::Instant;
 use wire::ErrorCode;
-use wire::messages::copy_topic::{self, CopyConfig, CopyTopicRequest, CopyTopicResponse};
+use wire::messages::copy_topic::{self, AT_OFFSETS, CopyConfig, CopyTopicRequest, CopyTopicResponse};
 
 use super::{Admin, DeletedTopic, OffsetSpec};
 use crate::{CallError, Refusal, RequestError, TopicPartition};
@@ -104,6 +104,23 @@ impl Admin {
         let source_id = self.client.refresh_topic(source, false).await?.id;
         let until_timestamp = until.map_or(-1, |until| until.0.max(0));
         let request = CopyTopicRequest { until_timestamp, ..request(source_id, copy) };
+        self.copy_topic(&request, format!("the fork of `{source}`")).await
+    }
+
+    /// Creates a topic like [`Admin::fork_topic`], whose partitions end at the offsets `ends`. These are in the order
+    /// of the partitions, and each is the first offset of a batch or the end of the log.
+    ///
+    /// # Errors
+    /// Those of [`Admin::fork_topic`]. Nodes before 0.42.0 refuse the request.
+    pub async fn fork_topic_at(
+        &self,
+        source: &str,
+        ends: &[Offset],
+        copy: &TopicCopy,
+    ) -> Result<CopiedTopic, RequestError> {
+        let source_id = self.client.refresh_topic(source, false).await?.id;
+        let end_offsets = ends.iter().map(|end| end.0).collect();
+        let request = CopyTopicRequest { until_timestamp: AT_OFFSETS, end_offsets, ..request(source_id, copy) };
         self.copy_topic(&request, format!("the fork of `{source}`")).await
     }
 

@@ -18,6 +18,6 @@ pub use links::BrokenLink;
 pub use losses::{RecordLoss, RecordLossKind};
 pub use registration::RegisteredBroker;
 pub use salvage::{Salvage, SalvageLoss, SalvageState, SalvagedResult, TransactionAtLoss};
-pub use status::{NodeDescription, NodeStatus, OverriddenSetting, StalledDisk};
+pub use status::{DroppedJobs, NodeDescription, NodeStatus, OverriddenSetting, StalledDisk};
 pub use stop_safety::StopBlocker;
 pub use strays::{AdoptedPartition, Adoption, StrayLog};

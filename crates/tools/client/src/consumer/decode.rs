@@ -6,17 +6,19 @@ use bytes::Bytes;
 use record::{Batch, DecompressionLimits, Offset, PartitionIndex, Record};
 
 use super::{ConsumerRecord, Damage};
+use crate::TimeRange;
 
 /// The length of the shortest record, in bytes.
 const RECORD_LEN_MIN: usize = 7;
 
-/// The offsets of the records that a consumer wants from a batch.
+/// The offsets and timestamps of the records that a consumer wants from a batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WantedOffsetRange {
     /// The offset of the first wanted record.
     pub(crate) from: Offset,
     /// The offset after the last wanted record; `None` without a limit.
     pub(crate) end: Option<Offset>,
+    pub(crate) times: TimeRange,
     pub(crate) check_crc: bool,
 }
 
@@ -39,7 +41,7 @@ pub(crate) fn decode_batch(
         return Err(Damage::Checksum);
     }
     // Transaction markers take offsets, but are no records for the caller.
-    if batch.header().attributes.is_control() {
+    if batch.header().attributes.is_control() || span.times.rules_out(batch.header()) {
         return Ok(());
     }
     // Brokers take batches that shrink by any ratio, such as a large value of zeros. The size bounds the memory.
@@ -52,7 +54,7 @@ pub(crate) fn decode_batch(
     for record in records {
         let Record { offset, timestamp, key, value, headers, .. } = record?;
         // Brokers send whole batches, so the first one may begin before the fetch offset.
-        if span.contains(offset) {
+        if span.contains(offset) && span.times.contains(timestamp) {
             let headers = headers.map(|header| (keep(header.key), header.value.map(keep))).collect();
             let (topic, key, value) = (Arc::clone(topic), key.map(keep), value.map(keep));
             decoded.push(ConsumerRecord { topic, partition, offset, timestamp, key, value, headers });

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use ::record::{Header, Record, Timestamp};
 
 use super::record::ConsumerRecord;
+use crate::TimeRange;
 use caseless_text::CaselessText;
 pub use json_field::{JsonField, JsonFieldError};
 use needle::Needle;
@@ -30,8 +31,7 @@ pub struct RecordFilter {
     caseless_texts: Vec<CaselessText>,
     fields: Vec<JsonField>,
     predicates: Vec<Predicate>,
-    since: Option<Timestamp>,
-    until: Option<Timestamp>,
+    times: TimeRange,
 }
 
 impl RecordFilter {
@@ -73,14 +73,21 @@ impl RecordFilter {
 
     /// Demands that the timestamp of a record is not earlier than `time`.
     #[must_use]
-    pub fn since(self, time: Timestamp) -> RecordFilter {
-        RecordFilter { since: Some(time), ..self }
+    pub fn since(mut self, time: Timestamp) -> RecordFilter {
+        self.times.since = Some(time);
+        self
     }
 
     /// Demands that the timestamp of a record is not later than `time`.
     #[must_use]
-    pub fn until(self, time: Timestamp) -> RecordFilter {
-        RecordFilter { until: Some(time), ..self }
+    pub fn until(mut self, time: Timestamp) -> RecordFilter {
+        self.times.until = Some(time);
+        self
+    }
+
+    /// Returns the timestamps that a matching record may have.
+    pub fn times(&self) -> TimeRange {
+        self.times
     }
 
     /// Demands that `test` accepts a record. It gets only the records that meet the other conditions.
@@ -113,7 +120,7 @@ impl RecordFilter {
     pub fn matches_decoded(&self, record: &ConsumerRecord, decoded: DecodedParts<'_>) -> bool {
         let headers = record.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() });
         self.matches_parts(record.key.as_deref(), record.value.as_deref(), headers, decoded)
-            && self.covers(record.timestamp)
+            && self.times.contains(record.timestamp)
             && self.predicates.iter().all(|test| test.0(&RecordParts::of(record, decoded)))
     }
 
@@ -125,7 +132,7 @@ impl RecordFilter {
     /// Returns whether a record that still lies in its batch meets the conditions of [`RecordFilter::matches_decoded`].
     pub fn matches_decoded_in_batch(&self, record: &Record<'_>, decoded: DecodedParts<'_>) -> bool {
         self.matches_parts(record.key, record.value, record.headers, decoded)
-            && self.covers(record.timestamp)
+            && self.times.contains(record.timestamp)
             && self.predicates.iter().all(|test| test.0(&RecordParts::in_batch(record, decoded)))
     }
 
@@ -152,10 +159,6 @@ impl RecordFilter {
             && self.headers.iter().all(has_header)
             && self.fields.iter().all(|field| field.may_be_in(bytes))
             && self.caseless_texts.iter().all(|text| text.may_be_in(bytes))
-    }
-
-    fn covers(&self, time: Timestamp) -> bool {
-        self.since.is_none_or(|since| time >= since) && self.until.is_none_or(|until| time <= until)
     }
 
     fn matches_parts<'r>(

@@ -11,7 +11,7 @@ use super::decode::{WantedOffsetRange, decode_batch};
 use super::retries::Retries;
 use super::{ConsumerRecord, Damage};
 use crate::aborted_transactions::AbortedTransactions;
-use crate::{BrokerId, Partition, Topic, TopicPartition};
+use crate::{BrokerId, Partition, TimeRange, Topic, TopicPartition};
 
 /// The position of a partition reader whose start offset is not known yet.
 pub(super) const NO_POSITION: Offset = Offset(-1);
@@ -26,6 +26,8 @@ pub(super) struct PartitionReader {
     pub(super) paused: bool,
     /// The offset at which to stop reading; `None` to wait for new records.
     pub(super) end: Option<Offset>,
+    /// The timestamps of the records that the caller gets.
+    pub(super) times: TimeRange,
     /// The high watermark of the partition in the latest response: the offset after the last record that consumers can
     /// read.
     pub(super) high_watermark: Offset,
@@ -71,6 +73,7 @@ impl PartitionReader {
             partition,
             paused: false,
             end: None,
+            times: TimeRange::default(),
             high_watermark: Offset::default(),
             leader_epoch: LeaderEpoch::NONE,
             topic_id: TopicId::ZERO,
@@ -216,7 +219,7 @@ impl PartitionReader {
             let batch: Batch<'_> = next?;
             let (len, next_offset) = (batch.bytes().len(), batch.header().next_offset());
             if next_offset > self.position && self.end.is_none_or(|end| self.position < end) {
-                let span = WantedOffsetRange { from: self.position, end: self.end, check_crc };
+                let span = WantedOffsetRange { from: self.position, end: self.end, times: self.times, check_crc };
                 if !arrived.aborted.skips(&batch, scratch) {
                     decode_batch(&batch, span, (&self.topic, self.partition), scratch, out)?;
                 }

@@ -38,7 +38,12 @@ pub(super) fn decode_acquired(
 ) -> Acquired {
     let mut acquired = Acquired { ranges: ascending(ranges), ..Acquired::default() };
     let (Some(first), Some(last)) = (acquired.ranges.first(), acquired.ranges.last()) else { return acquired };
-    let wanted = WantedOffsetRange { from: first.first, end: Some(last.last + 1), check_crc: true };
+    let wanted = WantedOffsetRange {
+        from: first.first,
+        end: Some(last.last + 1),
+        times: crate::TimeRange::default(),
+        check_crc: true,
+    };
     let (mut next, mut unread, mut scratch) = (wanted.from, bytes.len(), Vec::new());
     let mut decoded: Vec<ConsumerRecord> = Vec::new();
     for batch in batches(bytes) {

@@ -1,11 +1,13 @@
 //! `ottla acl`: adds, lists and removes ACLs, and tells which one decides.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use access::Resource;
 use admin::access::acls::{self, AclRow, HOW_TO_SWITCH_ON, WantedAcls, hosts, principal};
 use admin::access::lockouts::{self, AclChange};
 use admin::escape::on_one_line;
+use admin::results::{ItemResult, Results};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::{
     AccessQuestion, Acl, AclFilter, Admin, CallError, ErrorCode, Operation, Outcomes, Pattern, PatternFilter,
@@ -271,6 +273,13 @@ async fn remove(args: &AclRemoveArgs, admin: &Admin, output: OutputFormat) -> Re
         filter.resource_name = Some((*name).to_owned());
         filter.pattern = PatternFilter::Kind(if *kind == ResourceType::Cluster { Pattern::Literal } else { pattern });
     });
+
+    // The removal itself reports a denial, or a cluster without ACLs.
+    if let Ok(listed) = admin.describe_acls(&AclFilter::default()).await {
+        let hint = Some("nothing was removed; `ottla acl list` shows the ACLs");
+        CommandError::check(&unmatched_names(&filters, &listed)).map_err(|error| error.with_hint(hint))?;
+    }
+
     warn_of(lockouts::of_acls(admin, None, &AclChange { added: &[], removed: &filters }).await);
     let removed: Outcomes<AclFilter, Vec<Acl>> = admin.delete_acls(&filters).await?;
     if removed.iter().all(|(_, removed)| removed.as_ref().is_ok_and(Vec::is_empty)) {
@@ -280,6 +289,25 @@ async fn remove(args: &AclRemoveArgs, admin: &Admin, output: OutputFormat) -> Re
         ));
     }
     report(removed.into_iter().map(|(_, removed)| removed), "removed", output)
+}
+
+/// Returns a failure for each user and each resource in `filters` for which none of the `listed` ACLs would be removed.
+fn unmatched_names(filters: &[AclFilter], listed: &[Acl]) -> Results {
+    let mut is_matched: BTreeMap<(&'static str, &str), bool> = BTreeMap::new();
+    for filter in filters {
+        let matches = listed.iter().any(|acl| filter.matches(acl));
+        for (kind, name) in [("user", &filter.principal), ("resource", &filter.resource_name)] {
+            if let Some(name) = name {
+                *is_matched.entry((kind, name)).or_default() |= matches;
+            }
+        }
+    }
+
+    let mut results = Results::default();
+    for ((kind, name), _) in is_matched.into_iter().filter(|(_, is_matched)| !is_matched) {
+        results.push(ItemResult::not_found(kind, name, format!("no ACL matches for `{}`", on_one_line(name))));
+    }
+    results
 }
 
 /// Replaces each filter by one for each of `values`, which `set` stores in it. Does nothing if there are none.

@@ -12,6 +12,7 @@ use std::sync::Once;
 use std::time::Duration;
 
 use admin::formatting::plural;
+use apply::drift::Scope;
 use apply::execution::{Execution, Failures, Status};
 use apply::plan::{ExistingPasswords, Plan};
 use apply::risk::Risk;
@@ -84,10 +85,10 @@ pub async fn run(args: ApplyArgs, connect: &ConnectionArgs, output: OutputFormat
     // A closed pipe is a failure here: the exit code 0 would claim that the cluster matches.
     report::plan(&plan, output).map_err(|error| CommandError::failed(format!("cannot print the plan: {error}")))?;
     if plan.is_empty() {
-        return if args.check && !plan.drift.is_empty() { drift(&plan) } else { Ok(()) };
+        return if args.check { check(&plan) } else { Ok(()) };
     }
     let mut statuses = vec![Status::Planned; plan.changes.len()];
-    let result = if args.check { drift(&plan) } else { args.carry_out(&wanted, &plan, &client, &mut statuses).await };
+    let result = if args.check { check(&plan) } else { args.carry_out(&wanted, &plan, &client, &mut statuses).await };
     report::warn_of_unfinished_users(&plan.changes, &statuses);
     let reported = report::result(&plan.changes, &statuses, output);
     result.and(reported.map_err(CommandError::from))
@@ -98,7 +99,7 @@ impl ApplyArgs {
         let passwords = if self.set_passwords { ExistingPasswords::Set } else { ExistingPasswords::Keep };
         let mut plan = Plan::new(wanted, state, passwords);
         // Other files may have added the rest.
-        plan.drift.retain(|drift| self.check || drift.is_owned);
+        plan.drift.retain(|drift| self.check || drift.scope != Scope::Added);
         plan
     }
 
@@ -111,8 +112,13 @@ impl ApplyArgs {
     ) -> Result<(), CommandError> {
         let (admin, changes) = (&client.admin(), &plan.changes);
         CommandError::of_all(plan.conflicts.iter().map(CommandError::failed))?;
-        let execution = Execution::prepare(admin, changes, inputs::read_passwords(changes)?).await?;
+        let mut execution = Execution::prepare(admin, changes, inputs::read_passwords(changes)?).await?;
         fail_with(execution.validate().await?)?;
+        if self.dry_run && execution.changes_rules_first() {
+            report::warn(&[
+                "the present rules refuse some changes, which can be validated only under the new ones".into()
+            ]);
+        }
         guards::check_topics(changes, &self.schemas, client).await?;
         guards::check_risks(changes, &self.allow, client).await?;
         guards::warn_of_hosts(changes, admin).await?;
@@ -163,7 +169,11 @@ async fn execute(
     Err(CommandError::of(kind, "the same command makes the remaining changes"))
 }
 
-fn drift(plan: &Plan) -> Result<(), CommandError> {
+/// Fails if the cluster differs from the files.
+fn check(plan: &Plan) -> Result<(), CommandError> {
+    if plan.results().failure().is_none() {
+        return Ok(());
+    }
     let differs = CommandError::of(CommandFailureKind::Drift, "the cluster differs from the files");
     CommandError::of_all([differs].into_iter().chain(plan.conflicts.iter().map(CommandError::failed)))
 }

@@ -38,7 +38,8 @@ Examples:
   ottla cluster remove 3
   ottla cluster --json | jq -r .cluster
 
-The exit code is 1 if the cluster has no quorum, and with --check if it has any problem."
+The exit code is 1 if the cluster has no quorum, and with --check if it has any problem, or if the user
+may not describe it."
 )]
 pub struct ClusterArgs {
     #[command(subcommand)]
@@ -110,6 +111,10 @@ pub async fn run(
     if let Some(outage) = survey.outage() {
         return Err(CommandError::failed(outage));
     }
+    // Such a user sees neither all partitions nor the lost logs, and would be told that nothing waits.
+    if let (ClusterCommand::Elect(_), Some(denial)) = (&command, survey.denial()) {
+        return Err(denial.clone().into());
+    }
     // From here on the client may use all brokers, so that a long drain survives the restart of one.
     survey.admin.describe_cluster().await?;
     match (command, survey.quorum) {
@@ -138,6 +143,9 @@ async fn describe(args: &ClusterDescribeArgs, survey: ClusterStatus, output: Out
         (None, problems @ 1..) if args.check => {
             Err(CommandError::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
         }
+        (None, _) if args.check && survey.denial().is_some() => Err(CommandError::failed(
+            "the nodes, their disks and the quorum were not checked, because this user may not describe the cluster",
+        )),
         (None, _) => Ok(()),
     }
 }

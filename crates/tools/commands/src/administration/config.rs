@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use admin::access::names::{self, NameKind, Reach};
 use admin::config_keys::{ConfigKeyError, check_keys, check_unset};
 use admin::dead_letters;
+use admin::topics::rules;
 use admin::topics::stray_survey::ROLLBACK_MARK;
 use client::{Admin, BrokerId, Client, Config, ConfigOrigin, ConfigResource};
 use serde_json::{Value, json};
@@ -214,8 +215,13 @@ async fn alter(args: ConfigAlterArgs, client: &Client, output: OutputFormat) -> 
     Ok(output.line(&format!("altered {resource}"), &json!({kind: name, "altered": altered(changes)}))?)
 }
 
-/// Refuses the first configs of a group whose name is plainly mistyped, and exclusions that no topic can match.
+/// Refuses the first configs of a group whose name is plainly mistyped, and exclusions and rules that can never match.
 async fn check_names(args: &ConfigAlterArgs, admin: &Admin) -> Result<(), CommandError> {
+    for (key, condition) in &args.set {
+        if let Some(name) = key.strip_prefix(rules::PREFIX).filter(|name| !name.ends_with(rules::MESSAGE_SUFFIX)) {
+            rules::check_new(name, condition).map_err(CommandError::failed)?;
+        }
+    }
     for (_, list) in args.set.iter().filter(|(key, _)| key == "ottla.balance.exclude.topics") {
         names::check_excluded_topics(list).map_err(CommandError::usage)?;
     }

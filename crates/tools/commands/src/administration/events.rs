@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use admin::datetime::parse_time;
 use admin::escape::on_one_line;
-use admin::invalid_input::InvalidInput;
 use admin::{events, formatting};
 use client::{ClusterEvent, ClusterEvents, EventFilter, Timestamp};
 use comfy_table::Table;
-use host::Clock;
 use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
@@ -29,10 +28,10 @@ The list has only the topics that the user may describe, and the events of nodes
 If the events of a node are unknown, the command lists the others and fails.")]
 pub struct EventsArgs {
     /// Only events from this time on, or in this time before now, such as 1h
-    #[arg(long, value_name = "TIME", value_parser = parse_moment)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     since: Option<Timestamp>,
     /// Only events up to this time, or up to this time before now
-    #[arg(long, value_name = "TIME", value_parser = parse_moment)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     until: Option<Timestamp>,
     /// Only events of this topic
     #[arg(long, value_name = "NAME")]
@@ -40,10 +39,6 @@ pub struct EventsArgs {
     /// Largest number of events; the latest ones are listed
     #[arg(long, value_name = "N", default_value_t = 1000)]
     limit: usize,
-}
-
-fn parse_moment(text: &str) -> Result<Timestamp, InvalidInput> {
-    events::parse_moment(text, Timestamp(Clock::real().now_ms()))
 }
 
 /// Runs `ottla events`.

@@ -2,6 +2,7 @@
 
 use admin::access::quotas::{self, CLIENT_ID, DEFAULT, IP, USER, describe};
 use admin::invalid_input::InvalidInput;
+use admin::results::{ItemResult, Results};
 use client::{Admin, QuotaOwner, Quotas};
 use serde_json::{Map, Value, json};
 
@@ -28,7 +29,7 @@ pub enum QuotaCommand {
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = true)]
 struct QuotaEntityArgs {
-    /// Clients that have logged in as this user; `*` stands for each user without a quota of its own
+    /// Clients that have logged in as this user; `*` or `<default>` stands for each user without a quota of its own
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
     /// Clients with this client id; `*` stands for each id without a quota of its own
@@ -88,7 +89,8 @@ pub async fn run(command: QuotaCommand, connect: &ConnectionArgs, output: Output
     let admin = connect.client().await?.admin();
     match command {
         QuotaCommand::Set(QuotaSetArgs { owner, limits, verbatim }) => {
-            let owner = owner.into_quota_owner();
+            let typed = owner.into_quota_owner();
+            let owner = if verbatim { typed } else { quotas::meant(&typed) };
             if let (Err(error), false) = (quotas::check_new(&owner), verbatim)
                 && !admin
                     .list_quotas()
@@ -100,12 +102,29 @@ pub async fn run(command: QuotaCommand, connect: &ConnectionArgs, output: Output
             let limits: Vec<_> = limits.iter().map(|(name, limit)| (name.as_str(), Some(*limit))).collect();
             alter(&admin, owner, &limits, output).await
         }
-        QuotaCommand::Remove(QuotaRemoveArgs { owner, names }) => {
-            let limits: Vec<_> = names.iter().map(|name| (name.as_str(), None)).collect();
-            alter(&admin, owner.into_quota_owner(), &limits, output).await
-        }
+        QuotaCommand::Remove(args) => remove(args, &admin, output).await,
         QuotaCommand::List(QuotaListArgs {}) => list(&admin.list_quotas().await?, output),
     }
+}
+
+/// Removes all of the named quotas, or none if the clients lack one.
+async fn remove(args: QuotaRemoveArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let listed = admin.list_quotas().await?;
+    let owner = quotas::meant_for_removal(&args.owner.into_quota_owner(), &listed);
+    let present = listed.iter().find(|quotas| quotas::are_same(&quotas.owner, &owner));
+
+    let mut limits = Vec::new();
+    let mut missing = Results::default();
+    for name in &args.names {
+        if present.is_some_and(|quotas| quotas.limits.iter().any(|(key, _)| key == name)) {
+            limits.push((name.as_str(), None));
+        } else {
+            missing.push(ItemResult::not_found("quota", name, format!("{} has no quota `{name}`", describe(&owner))));
+        }
+    }
+    CommandError::check(&missing)
+        .map_err(|error| error.with_hint(Some("nothing was removed; `ottla quota list` lists the quotas")))?;
+    alter(admin, owner, &limits, output).await
 }
 
 async fn alter(

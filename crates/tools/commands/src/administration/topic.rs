@@ -123,7 +123,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Delete(args) => delete::run(&args, &client, output).await,
         TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
         TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,
-        TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
+        TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &client, output).await,
         TopicCommand::Rules(args) => rules::run(&args, &admin, output).await,
         TopicCommand::Adopt(args) => adopt::run(&args, &client, output).await,
         TopicCommand::Salvage(args) => salvage::run(&args, &admin, output).await,

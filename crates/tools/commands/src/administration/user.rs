@@ -3,12 +3,14 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
+use admin::access::names::user_name;
 use admin::access::users::{self, mechanisms};
+use admin::results::{ItemResult, Results};
 use client::{Admin, Operation, Password, ScramUser};
 use serde_json::json;
 
 use super::acl::warn_of;
-use crate::command_error::{CommandError, CommandFailureKind};
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
 use crate::output::{OutputFormat, table};
@@ -57,7 +59,7 @@ Examples:
   ottla user list --json | jq -r .name")]
 pub struct UserListArgs {}
 
-/// Remove users; connections on which they have logged in stay open
+/// Remove users; Ottla ends the connections on which they have logged in
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -72,13 +74,16 @@ pub struct UserRemoveArgs {
 /// Runs a subcommand of `ottla user`.
 pub async fn run(command: UserCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     match command {
-        UserCommand::Add(args) => add(&args, connect, output).await,
+        UserCommand::Add(args) => add(args, connect, output).await,
         UserCommand::List(UserListArgs {}) => list(&connect.client().await?.admin(), output).await,
         UserCommand::Remove(args) => remove(&args, &connect.client().await?.admin(), output).await,
     }
 }
 
-async fn add(args: &UserAddArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+async fn add(mut args: UserAddArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    if !args.verbatim {
+        args.name = user_name(&args.name).to_owned();
+    }
     if args.new_password_file == Path::new("-") && connect.login.reads_stdin() {
         return Err(CommandError::usage(
             "only one password can come from standard input: name a file with --new-password-file",
@@ -124,13 +129,22 @@ async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
 
 async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let users = admin.list_scram_users().await?;
-    check_nodes(admin, &args.names.iter().map(|name| (name.as_str(), None)).collect::<Vec<_>>()).await?;
-    let find = |name: &String| {
-        let user = users.iter().find(|user| user.name == *name);
-        user.ok_or_else(|| CommandError::of(CommandFailureKind::Existence, format!("there is no user `{name}`")))
-    };
+    let mut named: Vec<&ScramUser> = Vec::new();
+    let mut missing = Results::default();
+    let mut changes = Vec::new();
+    for typed in &args.names {
+        // A user who was added with --verbatim may have a name such as `User:alice`.
+        let name = if users.iter().any(|user| user.name == *typed) { typed } else { user_name(typed) };
+        changes.push((name, None));
+        match users.iter().find(|user| user.name == name) {
+            Some(user) => named.push(user),
+            None => missing.push(ItemResult::not_found("user", name, format!("there is no user `{name}`"))),
+        }
+    }
     // Either all users are removed or none.
-    let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, CommandError>>()?;
+    check_nodes(admin, &changes).await?;
+    CommandError::check(&missing)?;
+
     let mut seen = HashSet::new();
     // A second removal of the same user would fail.
     named.retain(|user| seen.insert(&user.name));

@@ -3,14 +3,18 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use admin::datetime::parse_time;
 use admin::formatting::{count, plural, size, time};
-use backup::{BackupError, CopyOptions, CopyReport, Lack, Manifest, Part, Progress, PruneTarget, Pruning, TopicCopy};
+use admin::results::{ItemResult, Results};
+use backup::{
+    BackupError, CopiedTopic, CopyOptions, CopyReport, Lack, Manifest, Part, Progress, PruneTarget, Pruning, TopicCopy,
+};
 use client::Admin;
 use host::{Clock, Disk};
 use record::Timestamp;
 use serde_json::{Value, json};
 
-use super::common::{parse_time, part_parser, warn, with_progress_bar};
+use super::common::{part_parser, warn, with_progress_bar};
 use super::mirrors;
 use super::warnings::{self, age, time_and_age, warn_of_foreign_files};
 use crate::command_error::CommandError;
@@ -89,10 +93,12 @@ Examples:
         #[arg(short, long, value_name = "COPY")]
         topic: Vec<String>,
         /// Remove older records instead, also if the cluster has them; of compacted topics, only superseded copies
-        #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = ["topic", "runs_before"])]
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+        #[arg(conflicts_with_all = ["topic", "runs_before"])]
         records_before: Option<Timestamp>,
         /// Remove the offsets, users and ACLs of the runs before this time instead, which `restore --until` needs
-        #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with = "topic")]
+        #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+        #[arg(conflicts_with = "topic")]
         runs_before: Option<Timestamp>,
         /// Remove the data; without it, nothing is changed
         #[arg(long)]
@@ -169,7 +175,7 @@ async fn copy(
     let CopyReport { manifest, topics, warnings, failures, foreign_files, .. } =
         with_progress_bar(copied, &progress, output).await?;
     for topic in topics.iter().filter(|topic| output.json || topic.records > 0 || topic.is_recopied) {
-        let backup::CopiedTopic { name, records, bytes, is_recopied } = topic;
+        let CopiedTopic { name, records, bytes, is_recopied } = topic;
         let how = if *is_recopied { ", copied again" } else { "" };
         let fields = json!({"type": "topic", "name": name, "records": records, "bytes": bytes, "anew": is_recopied});
         output.line(&format!("{name}: {}, {}{how}", plural(*records, "record"), size(*bytes)), &fields)?;
@@ -178,15 +184,36 @@ async fn copy(
     warn_of_foreign_files(&foreign_files, output)?;
     // The operator has chosen what is left out, and the run's own warnings and errors name the rest.
     let mut lacks = manifest.lacks();
-    lacks.retain(|(_, lack)| !matches!(lack, Lack::LeftOut | Lack::Failed(_) | Lack::Hidden));
+    lacks.retain(|(_, lack)| match lack {
+        Lack::LeftOut | Lack::Failed(_) => false,
+        Lack::HiddenTopic => options.topics.is_empty(),
+        _ => true,
+    });
     warnings::of_lacks(&lacks).iter().try_for_each(|warning| warn(warning, output))?;
     let added: u64 = topics.iter().map(|topic| topic.bytes).sum();
     let mut fields = summary_fields(&manifest);
+    let results = results(&manifest, &topics, &failures);
     fields["added_bytes"] = added.into();
+    fields["results"] = json!(results);
     output
         .line(&format!("run {} added {}; the backup has {}", manifest.run, size(added), summary(&manifest)), &fields)?;
-    let failed = |(name, error)| CommandError::failed(format!("topic `{name}` was not copied: {error}"));
-    CommandError::of_all(failures.into_iter().map(failed))
+    CommandError::check(&results)
+}
+
+/// Returns what a run has done with each topic, and the groups that it has not seen.
+fn results(manifest: &Manifest, copied: &[CopiedTopic], failures: &[(String, BackupError)]) -> Results {
+    let mut results: Results = copied.iter().map(|topic| ItemResult::done("topic", &topic.name)).collect();
+    for (name, error) in failures {
+        results.push(ItemResult::left("topic", name, format!("topic `{name}` was not copied: {error}")));
+    }
+
+    // An operator may have closed them to the backup on purpose.
+    for (kind, names) in [("topic", &manifest.hidden_topics), ("group", &manifest.hidden_groups)] {
+        for name in names {
+            results.push(ItemResult::hidden(kind, name, format!("ACLs hide {kind} `{name}`")).tolerated());
+        }
+    }
+    results
 }
 
 fn list(manifest: &Manifest, output: OutputFormat) -> Result<(), CommandError> {

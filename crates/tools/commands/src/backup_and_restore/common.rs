@@ -4,12 +4,9 @@ use std::future::Future;
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
-use admin::datetime;
-use admin::invalid_input::InvalidInput;
 use backup::{BackupError, Part, Progress};
 use clap::builder::TypedValueParser;
 use indicatif::{HumanBytes, ProgressBar, ProgressStyle};
-use record::Timestamp;
 use serde_json::json;
 use tokio::time::{Instant, interval_at};
 
@@ -26,11 +23,6 @@ const STEPS: u64 = 1_000;
 /// Returns the parser of the option `--without`, whose help lists the parts.
 pub fn part_parser() -> impl TypedValueParser<Value = Part> {
     one_of(&Part::ALL, Part::name)
-}
-
-/// Parses the value of an option that is a time.
-pub fn parse_time(text: &str) -> Result<Timestamp, InvalidInput> {
-    datetime::parse(text).map(Timestamp)
 }
 
 /// Runs `work`, and meanwhile shows `progress` on stderr if that is a terminal.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 
+use admin::datetime::parse_time;
 use admin::formatting::{count, plural, size, time};
 use admin::key_value::config_value;
 use backup::cut::decisions::SKIPPED_SCHEMA_IDS;
@@ -15,11 +16,13 @@ use host::Disk;
 use record::Timestamp;
 use serde_json::json;
 
-use super::common::{parse_time, part_parser, warn, with_progress_bar};
-use super::warnings::{self, time_and_age};
+use super::common::{part_parser, warn, with_progress_bar};
+use super::warnings::{self, some_of, time_and_age};
+use super::{erasures, schema_ids};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
+use crate::input::cut_choice::CutArgs;
 use crate::output::{OutputFormat, table};
 
 /// Bring topics, group offsets, settings, quotas, users and ACLs from a backup into a cluster, with the same offsets
@@ -41,9 +44,12 @@ pub struct RestoreArgs {
     /// Restore only this topic and its groups' offsets, as NAME or NAME@RUN from `ottla backup list`; may be repeated
     #[arg(short, long, value_name = "COPY")]
     topic: Vec<String>,
-    /// Give the one restored topic this name
+    /// Give the one restored topic this name. Groups then stay as they are
     #[arg(long, value_name = "NAME", requires = "topic")]
     to: Option<String>,
+    /// Give groups their offsets also in a topic with another name
+    #[arg(long, requires = "to")]
+    with_offsets: bool,
     /// Parts to leave out, separated by commas
     #[arg(long, value_name = "PARTS", value_delimiter = ',', value_parser = part_parser())]
     without: Vec<Part>,
@@ -60,11 +66,16 @@ pub struct RestoreArgs {
     #[arg(long)]
     with_expired: bool,
     /// Restore records up to this time, with the offsets, configs, users and ACLs of the last run before it
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     until: Option<Timestamp>,
+    #[command(flatten)]
+    cut: CutArgs,
     /// Give groups the offsets that were read last, even if the backup lacks records that the groups have written
     #[arg(long)]
     latest_offsets: bool,
+    /// Restore records although their schema ids may mean other schemas in this cluster
+    #[arg(long)]
+    ignore_schema_ids: bool,
     /// Leave out topics that exist, instead of refusing
     #[arg(long)]
     skip_existing: bool,
@@ -85,11 +96,13 @@ impl RestoreArgs {
         RestoreOptions {
             topics: self.topic.clone(),
             new_name: self.to.clone(),
+            with_offsets: self.with_offsets || self.latest_offsets,
             without: self.without.clone(),
             replication_factor: self.replication_factor,
             configs: self.unset.iter().map(|key| (key.clone(), None)).chain(set).collect(),
             with_expired: self.with_expired,
             until: self.until,
+            cut: self.cut.cut,
             latest_offsets: self.latest_offsets,
             skip_existing: self.skip_existing,
             overwrite: self.overwrite,
@@ -99,22 +112,20 @@ impl RestoreArgs {
 
 /// Prints the plan of the restore, and carries it out after a question to the user.
 pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let admin = connect.client().await?.admin();
+    let client = connect.client().await?;
+    let admin = client.admin();
     let restore = Restore::prepare(&admin, &Disk::real(), &args.dir, &args.options()).await?;
     let plan = restore.plan();
-    print_topics(&plan.topics, output)?;
+    let undecided = plan.topics.iter().filter_map(|topic| warnings::cut_of(plan, topic)?.check(&topic.copy.name).err());
+    CommandError::of_all(undecided.map(CommandError::from))?;
+    let schema_warning = check_schema_ids(&restore, args.ignore_schema_ids, connect).await?;
+
+    print_topics(plan, output)?;
     print_items(&plan.items, output)?;
-    if let Some(rewind) = plan.rewind.as_ref().filter(|rewind| rewind.is_run_before) {
-        let (run, at) = (rewind.state.run, rewind.state.time);
-        let text = format!("offsets, configs, users and ACLs are those of run {run} at {}", time(at));
-        output.line(&text, &json!({"type": "run", "run": run, "time": at.0}))?;
-    }
-    if plan.topics.iter().any(|topic| topic.skips_schema_ids) {
-        let ids = count(SKIPPED_SCHEMA_IDS.unsigned_abs().into());
-        let text = format!("the schema registry skips {ids} ids, which schemas may have got after the backup");
-        output.line(&text, &json!({"type": "schemas", "skipped_ids": SKIPPED_SCHEMA_IDS}))?;
-    }
-    let warnings = warnings::of_plan(plan);
+    print_notes(plan, output)?;
+    erasures::print_note(&admin, plan, output).await?;
+    let mut warnings = warnings::of_plan(plan);
+    warnings.extend(schema_warning);
     warnings.iter().try_for_each(|warning| warn(warning, output))?;
     let (bytes, (oldest, newest)) = (plan.topics.iter().map(|topic| topic.bytes).sum::<u64>(), times(plan));
     let since = oldest.map_or_else(|| "an unknown time".to_owned(), time);
@@ -141,6 +152,47 @@ pub async fn run(args: RestoreArgs, connect: &ConnectionArgs, output: OutputForm
     Ok(output.line(&format!("restored {what}"), &fields)?)
 }
 
+/// Refuses records whose schema ids may mean other schemas in the cluster. With `is_waived`, returns a warning instead,
+/// and reads no records.
+async fn check_schema_ids(
+    restore: &Restore,
+    is_waived: bool,
+    connect: &ConnectionArgs,
+) -> Result<Option<String>, CommandError> {
+    let Some(other) = &restore.plan().other_registry else { return Ok(None) };
+    if is_waived {
+        let topic = &other.topic;
+        return Ok(Some(format!("records may be decoded with wrong schemas, because `{topic}` is not restored")));
+    }
+
+    let (_, registry) = connect.client_and_registry().await?;
+    let Some(mismatch) = schema_ids::find_mismatch(restore, &registry).await? else { return Ok(None) };
+    let hint = "nothing was changed. In a cluster without schemas, add --topic for the registry's topic, which is \
+                _schemas by default; --ignore-schema-ids restores the records anyway";
+    Err(CommandError::failed(mismatch).with_hint(Some(hint)))
+}
+
+/// Prints the parts of the plan that belong to no table.
+fn print_notes(plan: &RestorePlan, output: OutputFormat) -> io::Result<()> {
+    if let Some(rewind) = plan.rewind.as_ref().filter(|rewind| rewind.is_run_before) {
+        let (run, at) = (rewind.state.run, rewind.state.time);
+        let text = format!("offsets, configs, users and ACLs are those of run {run} at {}", time(at));
+        output.line(&text, &json!({"type": "run", "run": run, "time": at.0}))?;
+    }
+    if plan.topics.iter().any(|topic| topic.skips_schema_ids) {
+        let ids = count(SKIPPED_SCHEMA_IDS.unsigned_abs().into());
+        let text = format!("the schema registry skips {ids} ids, which schemas may have got after the backup");
+        output.line(&text, &json!({"type": "schemas", "skipped_ids": SKIPPED_SCHEMA_IDS}))?;
+    }
+    for topic in plan.topics.iter().filter(|topic| !topic.groups_left_alone.is_empty()) {
+        let name = &topic.target.name;
+        let groups: Vec<String> = topic.groups_left_alone.iter().map(|group| format!("`{group}`")).collect();
+        let text = format!("groups stay as they are; --with-offsets gives {} offsets in `{name}`", some_of(&groups));
+        output.line(&text, &json!({"type": "groups_left_alone", "name": name, "groups": topic.groups_left_alone}))?;
+    }
+    Ok(())
+}
+
 /// Returns the times of the oldest and the newest restored copy; without topics, the time of the run. An unknown time
 /// is `None`, and counts as the oldest.
 fn times(plan: &RestorePlan) -> (Option<Timestamp>, Option<Timestamp>) {
@@ -148,10 +200,12 @@ fn times(plan: &RestorePlan) -> (Option<Timestamp>, Option<Timestamp>) {
     (times().min().unwrap_or(Some(plan.time)), times().max().unwrap_or(Some(plan.time)))
 }
 
-fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()> {
+fn print_topics(plan: &RestorePlan, output: OutputFormat) -> io::Result<()> {
+    let topics = &plan.topics;
     let head = ["TOPIC", "COPY", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE", "GROUPS", "AS OF", "AGE"];
     let mut rows = table(&head, &[2, 3, 4, 5, 6, 8]);
-    for PlannedTopic { copy, target, replicas, unfinished, records, bytes, lacks, risks, .. } in topics {
+    for topic in topics {
+        let PlannedTopic { copy, target, replicas, unfinished, records, bytes, lacks, risks, .. } = topic;
         let groups: BTreeSet<&str> = copy.offsets.iter().map(|of_group| of_group.group.as_str()).collect();
         let partitions = copy.partitions.len();
         if output.json {
@@ -167,6 +221,7 @@ fn print_topics(topics: &[PlannedTopic], output: OutputFormat) -> io::Result<()>
                 "replication_factor": replicas, "records": records, "bytes": bytes, "configs": configs,
                 "groups": groups, "continued": unfinished.is_some(), "expiring_bytes": expiring_bytes,
                 "time": copy.as_of().map(|time| time.0), "lacks": lacks,
+                "cut": warnings::cut_of(plan, topic).map(|cut| cut.summary()),
             });
             output.line("", &fields)?;
         }

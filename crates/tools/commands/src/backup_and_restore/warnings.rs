@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use admin::formatting::{duration, plural, size, time};
+use admin::time_cut::PlannedCut;
 use backup::{Lack, PlannedTopic, RestorePlan, RestoreRisk, Rewind};
+use client::CutChoice;
 use host::Clock;
 use record::Timestamp;
 
@@ -34,7 +36,8 @@ pub fn warn_of_foreign_files(paths: &[PathBuf], output: OutputFormat) -> io::Res
     warn(&format!("not part of the backup, and left untouched: {}", some_of(&names)), output)
 }
 
-fn some_of(names: &[String]) -> String {
+/// Returns the first of `names`, and the number of the others.
+pub fn some_of(names: &[String]) -> String {
     let more = if names.len() > NAMES_MAX { format!(" and {} more", names.len() - NAMES_MAX) } else { String::new() };
     format!("{}{more}", names[..names.len().min(NAMES_MAX)].join(", "))
 }
@@ -44,7 +47,7 @@ fn some_of(names: &[String]) -> String {
 pub fn of_lacks(lacks: &[(String, Lack)]) -> Vec<String> {
     let mut sentences: Vec<(&Lack, Vec<String>)> = Vec::new();
     for (name, lack) in lacks {
-        let is_shared = matches!(lack, Lack::LeftOut | Lack::StaleMirror(_));
+        let is_shared = matches!(lack, Lack::LeftOut | Lack::HiddenTopic | Lack::HiddenGroup | Lack::StaleMirror(_));
         match sentences.iter_mut().find(|(known, _)| is_shared && *known == lack) {
             Some((_, names)) => names.push(format!("`{name}`")),
             None => sentences.push((lack, vec![format!("`{name}`")])),
@@ -58,8 +61,12 @@ fn of_lack(topic: &str, lack: &Lack) -> String {
     match lack {
         Lack::Failed(reason) => format!("the backup has no copy of {topic}, which could not be read: {reason}"),
         Lack::LeftOut => format!("the backup has no copy of {topic}: left out by the runs, or pruned"),
-        Lack::Hidden => {
-            "the backup may lack topics and groups, because its user may not describe all topics".to_owned()
+        Lack::Hidden => "the backup may lack topics and groups, and can't know: its user may not list those that \
+                         ACLs hide. That needs Describe and DescribeConfigs on the cluster"
+            .to_owned(),
+        Lack::HiddenTopic => format!("the backup has no copy of {topic}, which ACLs hide from its user"),
+        Lack::HiddenGroup => {
+            format!("the backup has no new offsets or configs of group {topic}, which ACLs hide from its user")
         }
         Lack::Stale { time: then, reason } => {
             let reason = reason.as_deref().unwrap_or("later runs have left it out");
@@ -106,26 +113,26 @@ pub fn of_plan(plan: &RestorePlan) -> Vec<String> {
     for topic in &plan.topics {
         let (PlannedTopic { copy, replicas, risks, .. }, name) = (topic, &topic.target.name);
         warnings.extend(risks.iter().map(|risk| of_risk(topic, risk)));
+        warnings.extend(cut_of(plan, topic).and_then(|cut| cut.note(name)));
         if *replicas < copy.replication_factor {
             warnings.push(format!("`{name}` gets a replication factor of {replicas}, not {}", copy.replication_factor));
         }
     }
     warnings.extend(of_unknown_growth(&plan.topics));
     warnings.extend(of_lacks(&plan.lacks));
-    let schemas = |name| {
-        format!(
-            "records may need schemas that this cluster lacks; --topic {name} restores them. Do that first, or new schemas take their ids"
-        )
-    };
-    warnings.extend(plan.schemas_left_out.as_ref().map(schemas));
-    let other_ids = |name| format!("records may be decoded with wrong schemas, because this cluster's `{name}` stays");
-    warnings.extend(plan.schemas_in_the_way.as_ref().map(other_ids));
     warnings.extend(plan.existing.iter().map(|name| format!("`{name}` is left out, because it exists")));
     let deleted = |label| format!("`{label}` is left out, because it had been deleted; --topic {label} restores it");
     warnings.extend(plan.deleted.iter().map(deleted));
     let unfinished = |name| format!("`{name}` belongs to another restore that is unfinished, and serves no clients");
     warnings.extend(plan.other_unfinished.iter().map(unfinished));
     warnings
+}
+
+/// Returns the cut of `topic` at the time of `plan`; `None` if the topic has no later records.
+pub fn cut_of(plan: &RestorePlan, topic: &PlannedTopic) -> Option<PlannedCut> {
+    let choice = plan.rewind.as_ref()?.choice;
+    let counts = topic.cut_counts?;
+    Some(PlannedCut { choice, counts: (choice != Some(CutChoice::Early)).then_some(counts) })
 }
 
 /// Returns one sentence for all `topics` that keep fewer than three replicas, although they may have been growing.

@@ -20,3 +20,14 @@ pub fn confirm(yes: bool, question: &str, otherwise: &str) -> Result<(), Command
         _ => Err(CommandError::failed(otherwise)),
     }
 }
+
+/// Asks like [`confirm`], before a step that can't be undone and that no script should take by accident. If stdin isn't
+/// a terminal, fails without `--yes`.
+pub fn confirm_explicitly(yes: bool, question: &str, otherwise: &str) -> Result<(), CommandError> {
+    if !yes && !io::stdin().is_terminal() {
+        let error =
+            CommandError::failed(format!("{otherwise}, because there is no terminal to ask for a confirmation"));
+        return Err(error.with_hint(Some("--yes confirms it")));
+    }
+    confirm(yes, question, otherwise)
+}

@@ -7,7 +7,7 @@ use crate::command_error::CommandError;
 /// The user's consent to a change of Ottla's own group. `--yes` doesn't give it, because scripts pass that for all.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ProgressLossArgs {
-    /// Continue although this is a group ottla-redrive.QUEUE, so that dead letters may be sent back again
+    /// Continue although this is a group ottla-redrive.QUEUE, so that dead letters may be sent back again, or never
     #[arg(long)]
     lose_progress: bool,
 }

@@ -14,7 +14,7 @@ mod stdout_writer;
 use std::io::{self, BufWriter, Write};
 
 use admin::records::start_position::StartPosition;
-use client::{Admin, ConsumerConfig, PartitionIndex, Reset, Start, TopicPartition};
+use client::{Client, ConsumerConfig, PartitionIndex, Reset, Start, TopicPartition};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -30,6 +30,9 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     let mut partitions: Vec<PartitionIndex> = args.partition.iter().copied().map(PartitionIndex).collect();
     partitions.sort_unstable();
     partitions.dedup();
+    if let Some(group) = args.group.as_ref().or(args.queue.as_ref()) {
+        args.progress_loss.check(group)?;
+    }
     if let Some(name) = &args.group {
         return group::run(&args, name, &formatter, search, connect).await;
     }
@@ -42,7 +45,7 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     let mut decoding = RecordDecoding::new(args.decoding(&formatter), registry);
     let mut consumer = client.consumer(config);
     let partitions = (!partitions.is_empty()).then_some(&*partitions);
-    let held = wait_for_transactions(&client.admin(), partitions, &args).await?;
+    let held = wait_for_transactions(&client, partitions, &args).await?;
     if args.latest {
         latest::print(&client, &args, partitions, (&formatter, &mut search, &mut decoding)).await?;
         return open_transactions::require_none(&client.admin(), &held).await;
@@ -57,6 +60,7 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
             }
         }
     }
+    consumer.skip_outside(args.times());
     let mut out = BufWriter::with_capacity(256 << 10, io::stdout().lock());
     while search.matched() < args.max.unwrap_or(u64::MAX) {
         let record = match consumer.next_now() {
@@ -71,14 +75,6 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
             }
         };
         let Some(record) = record else { break };
-        if args.until.is_some_and(|until| record.timestamp.0 > until) {
-            consumer.unassign(&TopicPartition { topic: record.topic.to_string(), partition: record.partition });
-            continue;
-        }
-        // Timestamps need not ascend, so older records may follow the first one of the range.
-        if matches!(args.from, StartPosition::At(Start::Timestamp(since)) if record.timestamp < since) {
-            continue;
-        }
         if let Some(decoded) = search.take(&record, &mut decoding).await? {
             formatter.write(&mut out, &record, &decoded)?;
         }
@@ -88,7 +84,6 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     if args.max == Some(search.matched()) {
         return Ok(());
     }
-    // A partition that `--until` has ended has no position.
     let unread = |held: HeldBack| consumer.position(&held.partition).and_then(|position| held.after(position));
     let unread: Vec<HeldBack> = held.into_iter().filter_map(unread).collect();
     open_transactions::require_none(&client.admin(), &unread).await
@@ -97,21 +92,23 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
 /// Waits briefly for the open transactions in the `chosen` partitions of the topics, or in all of them. Returns what
 /// they still hold back, and fails if the offset of `--from` lies in it.
 async fn wait_for_transactions(
-    admin: &Admin,
+    client: &Client,
     chosen: Option<&[PartitionIndex]>,
     args: &ConsumeArgs,
 ) -> Result<Vec<HeldBack>, CommandError> {
     if matches!(args.from, StartPosition::At(Start::End) | StartPosition::Last(0)) {
         return Ok(Vec::new());
     }
-    let (topics, mut partitions) = (Vec::from_iter(args.topics.iter().map(String::as_str)), Vec::new());
+    let admin = &client.admin();
+    let topics: Vec<&str> = args.topics.iter().map(String::as_str).collect();
+    let mut partitions = Vec::new();
     // The assignment reports a topic or partition that doesn't exist.
     for (topic, described) in admin.describe_topics(&topics).await? {
         let indexes = described.iter().flat_map(|described| &described.partitions).map(|partition| partition.index);
         let indexes = indexes.filter(|index| chosen.is_none_or(|chosen| chosen.contains(index)));
         partitions.extend(indexes.map(|partition| TopicPartition { topic: topic.clone(), partition }));
     }
-    let held = open_transactions::wait_for_end(admin, &partitions, args).await?;
+    let held = open_transactions::wait_for_end(client, &partitions, args).await?;
     // The consumer would say that the partition has no such offset.
     if let StartPosition::At(Start::Offset(start)) = args.from
         && held.iter().any(|held| held.offsets.start < start && start <= held.offsets.end)

@@ -17,6 +17,8 @@ use std::time::Duration;
 use admin::formatting::{plural, size};
 use admin::records::json_input::splitter::{JsonSplitter, JsonText};
 use admin::schemas::Side;
+use admin::topics::registry_topic::SchemaLoss;
+use admin::topics::rules;
 use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRecord, SendError};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
@@ -42,15 +44,16 @@ const GRACE: Duration = Duration::from_secs(5);
 pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let input = ProduceInputLines::open(args.file.as_deref(), args.layout()?)?;
     let (client, registry) = connect.client_and_registry().await?;
+    args.schemas.check(Some(SchemaLoss::Write), &[&args.topic], &client.admin()).await?;
     let encoders = args.encoding.encoders(&args.topic, &registry).await?;
-    let timeout = Duration::from_secs(args.delivery_timeout);
+    let timeout = args.delivery_timeout;
     let producer = client.producer(ProducerConfig {
         acks: args.acks,
         compression: args.compression,
         partitioner: args.partitioner.clone(),
         idempotence: args.idempotent,
         batch_bytes: args.batch_bytes,
-        linger: Duration::from_millis(args.linger),
+        linger: args.linger,
         delivery_timeout: timeout,
         max_block: timeout,
         // The limit of the topic decides.
@@ -74,6 +77,7 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
         producer: &producer,
         progress: &progress,
         sent,
+        admin: client.admin(),
         limit: RequestLimit::new(client.admin()),
         reads_objects: args.input == InputForm::Json,
         objects: 0,
@@ -168,6 +172,7 @@ struct LineProducerTask<'a> {
     producer: &'a Producer,
     progress: &'a ProduceProgress,
     sent: SentLines,
+    admin: Admin,
     limit: RequestLimit,
     /// `true` if the input is divided into JSON objects, not into lines.
     reads_objects: bool,
@@ -315,7 +320,10 @@ impl LineProducerTask<'_> {
         let delivery = match record {
             Ok(record) => match self.producer.send(record).await {
                 // The topic isn't available, so no other line can be sent either.
-                Err(error @ SendError::Request(_)) => return Err(error.into()),
+                Err(SendError::Request(error)) => {
+                    let refusal = rules::explain_refusal(&self.admin, &self.args.topic, &error).await;
+                    return Err(CommandError::from(refusal.as_ref().unwrap_or(&error)));
+                }
                 sent => sent.map_err(CommandError::from),
             },
             Err(error) => Err(error),

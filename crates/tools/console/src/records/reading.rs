@@ -11,7 +11,6 @@ use client::{
     PartitionIndex, Refusal, Start, Timestamp,
 };
 use host::Clock;
-use record::Batch;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
@@ -26,11 +25,6 @@ use crate::web::Problem;
 
 /// The interval at which a stream looks for new partitions, and tries those again that have failed.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
-/// The size of the fetch that looks past a transaction marker, in bytes.
-const PROBE_BYTES: i32 = 32 << 10;
-const PROBES_AT_A_TIME: usize = 64;
-/// The number of offsets for which a read continues behind the first record after its range of times.
-const DISORDER_OFFSETS: i64 = 1000;
 /// The longest time that a fetch waits for a broker's download from tiered storage.
 const DOWNLOAD_TIME: Duration = Duration::from_secs(15);
 /// The lookup of the first offset on a leader's disk, which has a special timestamp (KIP-405).
@@ -128,7 +122,10 @@ impl Reading {
         }
         reading.look_up(content.began).await?;
         match reading.query.until {
-            Some(RangeEnd::Time(until)) => reading.end_after(until).await?,
+            // Earlier records may follow a later one, so a time ends no partition.
+            Some(RangeEnd::Time(until)) => {
+                reading.query.filter = std::mem::take(&mut reading.query.filter).until(until);
+            }
             Some(RangeEnd::Offset(last)) => {
                 (0..reading.places.len()).for_each(|index| reading.end_before(index, Offset(last.0.saturating_add(1))));
             }
@@ -391,32 +388,6 @@ impl Reading {
         Ok(())
     }
 
-    /// Leaves out the records that are newer than `until`, and ends each partition a little behind the first newer one.
-    ///
-    /// Older records may follow a newer timestamp, such as that of a transaction marker or of a wrong clock. So a
-    /// partition ends only if a small fetch further on also finds newer records.
-    async fn end_after(&mut self, until: Timestamp) -> Result<(), Problem> {
-        self.query.filter = std::mem::take(&mut self.query.filter).until(until);
-        let found = self.offsets(OffsetSpec::At(Timestamp(until.0.saturating_add(1))), |_| true).await?;
-        let probe = |(index, first): (usize, Option<Offset>)| {
-            let PartitionPlace { partition, log, .. } = &self.places[index];
-            let from = Some(Offset(first?.0.saturating_add(DISORDER_OFFSETS))).filter(|from| *from < log.end)?;
-            Some(BatchRequest { partition: *partition, from, max_bytes: PROBE_BYTES })
-        };
-        let probes = Vec::from_iter(found.into_iter().filter_map(probe));
-        for probes in probes.chunks(PROBES_AT_A_TIME) {
-            for (probe, mut fetched) in probes.iter().zip(self.reader.fetch(probes).await) {
-                if fetched.as_ref().is_ok_and(|fetched| fetched.needs_more_bytes) {
-                    fetched = self.reader.fetch(&[*probe]).await.remove(0);
-                }
-                if fetched.is_ok_and(|fetched| is_after(&fetched, until)) {
-                    self.end_before(self.index_of(probe.partition), probe.from);
-                }
-            }
-        }
-        Ok(())
-    }
-
     fn end_before(&mut self, index: usize, end: Offset) {
         let place = &mut self.places[index];
         place.log.end = end.clamp(place.log.start, place.log.end);
@@ -559,13 +530,6 @@ async fn fetch_with_downloads(
         }
         open.into_iter().zip(reader.fetch(&requests).await).for_each(|(result, again)| *result = again);
     }
-}
-
-/// Returns whether `fetched` has batches with records, and each has one after `until`.
-fn is_after(fetched: &PartitionBatches, until: Timestamp) -> bool {
-    let is_later = |bytes| Batch::parse(bytes).is_ok_and(|batch| batch.header().max_timestamp > until);
-    let mut visible = fetched.batches.iter().filter(|batch| batch.is_visible).peekable();
-    visible.peek().is_some() && visible.all(|batch| is_later(&fetched.bytes[batch.bytes.clone()]))
 }
 
 /// Returns the number of offsets in `range`, which may end before its start.

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use admin::topics::registry_topic::{SchemaLoss, SchemaLossError};
 use client::{Delivered, Delivery, Header, Producer, ProducerRecord, SendError};
 use tokio::time::timeout;
 
 use super::error::{DENIED, RestError};
 use super::new_record::NewRecord;
-use crate::web::{Call, DELIVERY_DEADLINE, Problem, within};
+use crate::web::{Call, DELIVERY_DEADLINE, Problem, sentence, within};
 
 /// The longest time to find a topic, which includes its automatic creation.
 pub const METADATA_DEADLINE: Duration = Duration::from_secs(10);
@@ -27,6 +28,11 @@ pub async fn store(
     records: &[NewRecord],
     not_found: &NotFoundCodes,
 ) -> Result<Vec<Result<Delivered, RestError>>, RestError> {
+    // Only the topics of systems begin so, and the check costs a request.
+    if topic.starts_with('_') {
+        refuse_registry_topic(call, topic).await?;
+    }
+
     let producer = call.producer();
     let count =
         within(METADATA_DEADLINE, producer.partition_count(topic)).await.map_err(|problem| match problem.status {
@@ -69,6 +75,18 @@ async fn result_of(delivery: Delivery) -> Result<Delivered, SendError> {
     match delivery.now() {
         Some(result) => result,
         None => delivery.await,
+    }
+}
+
+/// Refuses the topic of the schema registry. These APIs have no field for the user's consent.
+async fn refuse_registry_topic(call: &Call, topic: &str) -> Result<(), RestError> {
+    match SchemaLoss::Write.refuse(&call.admin(), &[topic]).await {
+        Ok(()) => Ok(()),
+        Err(SchemaLossError::Request(error)) => Err(failure_of_lookup(error.into())),
+        Err(refused) => {
+            let problem = Problem::new(400, sentence(&refused.to_string()));
+            Err(problem.advice("`ottla produce --lose-schemas` writes there anyway.").into())
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 
+use admin::results::{ItemStatus, Results};
 use admin::schemas::RegistryError;
 use client::{CallError, ConnectError, ErrorCode, PollError, Refusal, RequestError, SendError};
 use net::http::BodyError;
@@ -42,6 +43,18 @@ impl Problem {
     /// Creates the problem of a wrong value of `param`. A form shows the message at the field.
     pub fn invalid(param: &Param, message: impl Into<String>) -> Problem {
         Problem { parameter: Some(param.name), ..Problem::new(400, message) }
+    }
+
+    /// Fails with the reasons of all failures in `results`.
+    pub fn check(results: &Results) -> Result<(), Problem> {
+        let status = match results.failure() {
+            None => return Ok(()),
+            Some(ItemStatus::NotFound) => 404,
+            Some(ItemStatus::Hidden) => 403,
+            Some(_) => 409,
+        };
+        let reasons: Vec<String> = results.failures().map(|item| sentence(&item.to_string())).collect();
+        Err(Problem::new(status, reasons.join(" ")))
     }
 
     /// Creates the problem of a thing that doesn't exist.

@@ -12,16 +12,17 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
 use super::{Refusable, Refusal, Subjects};
 
-/// Implements [`Refusable`] for requests whose response has one error. A request's group is in the field in brackets.
+/// Implements [`Refusable`] for requests whose response has one error. The fields in brackets have a request's
+/// group, and the member that sends it.
 macro_rules! whole {
-    ($($request:ident $([$group:ident])? => $response:ty,)*) => {$(
+    ($($request:ident $([$group:ident $(, $member:ident)?])? => $response:ty,)*) => {$(
         impl<'a> Refusable<'a> for $request<'a> {
             type Response = $response;
             const NAMES_TOPICS: bool = false;
             const NAMES_GROUPS: bool = !stringify!($($group)?).is_empty();
 
             fn subjects(&self) -> Subjects<'a> {
-                Subjects::of_groups([$(self.$group)?])
+                Subjects { $($(member: self.$member,)?)? ..Subjects::of_groups([$(self.$group)?]) }
             }
 
             fn rest(&self, _: &Refusal) -> Option<Self> {
@@ -36,11 +37,11 @@ macro_rules! whole {
 }
 
 whole! {
-    JoinGroupRequest[group_id] => JoinGroupResponse<'a>,
-    SyncGroupRequest[group_id] => SyncGroupResponse<'a>,
-    HeartbeatRequest[group_id] => HeartbeatResponse,
+    JoinGroupRequest[group_id, member_id] => JoinGroupResponse<'a>,
+    SyncGroupRequest[group_id, member_id] => SyncGroupResponse<'a>,
+    HeartbeatRequest[group_id, member_id] => HeartbeatResponse,
     LeaveGroupRequest[group_id] => LeaveGroupResponse<'a>,
-    ConsumerGroupHeartbeatRequest[group_id] => ConsumerGroupHeartbeatResponse<'a>,
+    ConsumerGroupHeartbeatRequest[group_id, member_id] => ConsumerGroupHeartbeatResponse<'a>,
     ShareGroupHeartbeatRequest[group_id] => ShareGroupHeartbeatResponse<'a>,
     InitProducerIdRequest => InitProducerIdResponse,
     AddOffsetsToTxnRequest[group_id] => AddOffsetsToTxnResponse,

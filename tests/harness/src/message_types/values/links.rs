@@ -80,7 +80,8 @@ structs! {
         has_listed_topics, checkpoint_age_ms, quiet_ms, problem, outdated, skipped, ignored_configs, source_groups,
         local_groups, denied_groups, repeating_groups, local_principals, uncopied_topics, uncopied_records,
         trailing_groups, differing_share_groups, leftover_share_groups, knows_share_configs, unstarted_share_groups,
-        conflicting_groups, skipping_groups, left_out, uncopied_starts,
+        conflicting_groups, skipping_groups, left_out, uncopied_starts, hidden_topics, lists_all, unnamed_topics,
+        unnamed_groups,
     }
     UncopiedStart { topic, partition, offset }
     MirrorStatus { mirror, partitions }

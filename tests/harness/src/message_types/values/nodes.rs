@@ -93,7 +93,9 @@ structs! {
     commit_topic_copy::CommittedCopyPartition<'static> { cut, replicas, holders }
     commit_topic_copy::StagedLogHolder { broker_id, broker_epoch }
     commit_topic_copy::CommitTopicCopyResponse<'static> { throttle_time_ms, error_code, error_message }
-    copy_topic::CopyTopicRequest<'static> { source_id, is_undelete, name, until_timestamp, configs, validate_only }
+    copy_topic::CopyTopicRequest<'static> {
+        source_id, is_undelete, name, until_timestamp, configs, validate_only, end_offsets,
+    }
     copy_topic::CopyConfig<'static> { name, value }
     copy_topic::CopyTopicResponse<'static> {
         throttle_time_ms, error_code, error_message, topic_id, is_being_restored, partitions, restores_share_groups,
@@ -222,10 +224,12 @@ structs! {
     salvage_replica::SalvageReplicaResponse<'static> {
         error_code, error_message, state, lost, transactions, is_compacted,
     }
-    erase_keys::EraseKeysRequest<'static> { topic_id, keys, partitions }
+    erase_keys::EraseKeysRequest<'static> { topic_id, keys, partitions, is_announcement }
     erase_keys::KeyToErase<'static> { bytes }
     erase_keys::PartitionToErase { partition_index, end_offset }
-    erase_keys::EraseKeysResponse<'static> { error_code, error_message, unfinished, set_aside, forks }
+    erase_keys::EraseKeysResponse<'static> {
+        error_code, error_message, unfinished, set_aside, forks, found_keys, has_event,
+    }
     erase_keys::UnfinishedErasure<'static> { partition_index, reason, undeleted_key, undeleted_offset }
     salvage_replica::TransactionAtLoss { producer_id, first_offset, verdict }
     restore_batches::RestoreBatchesRequest<'static> {

@@ -3,10 +3,10 @@
 use api::node::Node;
 use metadata::decide::{CopyTopic, asks_for_tiering};
 use metadata::topic_copy::{ChosenCut, CopySource};
-use record::Timestamp;
 use tier_runtime::branches::RemoteCut;
 use wire::KafkaError;
 
+use super::fork_end::ForkEnd;
 use crate::tiering::store_calls::Branches;
 
 /// The work in the store for one copy. There is none unless both the source and the copy are tiered.
@@ -31,15 +31,17 @@ impl RemotePart {
         &mut self,
         node: &Node,
         cuts: &mut [ChosenCut],
-        until: Option<Timestamp>,
+        end: &ForkEnd,
         is_dry_run: bool,
     ) -> Result<(), KafkaError> {
         if self.takes_over {
             cuts.iter_mut().for_each(|ChosenCut { cut, log }| cut.start = log.start + -log.remote_offsets);
         }
         let Some(fork) = self.fork else { return Ok(()) };
+        let partitions: Vec<_> =
+            cuts.iter().enumerate().map(|(index, chosen)| (chosen.clone(), end.of_partition(index))).collect();
         self.cuts = fork
-            .for_each(node, cuts.to_vec(), move |branch, chosen| branch.plan_fork(&chosen, until, is_dry_run))
+            .for_each(node, partitions, move |branch, (chosen, end)| branch.plan_fork(&chosen, end, is_dry_run))
             .await?;
         for (ChosenCut { cut, log }, remote) in cuts.iter_mut().zip(&self.cuts) {
             (*cut, log.newest) = (remote.local.clone(), log.newest.max(remote.newest));

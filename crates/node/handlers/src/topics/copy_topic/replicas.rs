@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use wire::messages::stage_replicas::StageReplicasResponse;
 use wire::{ErrorCode, KafkaError};
 
+use super::fork_end::ForkEnd;
 use crate::topics::stage_replicas::{self, CopyIds, PARTITIONS_MAX, ReplicaStep, ReplicaStepResults};
 
 /// The total size of logs at which a request to stage logs takes no further partition. Each log may have a segment to
@@ -51,15 +52,14 @@ impl ReplicaBrokers {
         self.run(brokers.into_iter().map(|broker| (broker, vec![step.clone()])).collect()).await;
     }
 
-    /// Returns the cut of each partition, at `until` or at the end.
+    /// Returns the cut of each partition, at `end`.
     ///
     /// # Errors
     /// REPLICA_NOT_AVAILABLE, with the partitions that are incomplete.
-    pub async fn inspect(&self, source: &CopySource, until: Option<Timestamp>) -> Result<Vec<ChosenCut>, KafkaError> {
+    pub async fn inspect(&self, source: &CopySource, end: &ForkEnd) -> Result<Vec<ChosenCut>, KafkaError> {
         let asked = by_broker(source, |partition| &partition.asked);
-        let steps = |indexes: &[PartitionIndex]| {
-            indexes.chunks(PARTITIONS_MAX).map(|some| ReplicaStep::Inspect(some.to_vec(), until)).collect()
-        };
+        let steps =
+            |indexes: &[PartitionIndex]| indexes.chunks(PARTITIONS_MAX).map(|some| end.inspection(some)).collect();
         let results = self.run(asked.iter().map(|(broker, indexes)| (*broker, steps(indexes))).collect()).await;
         let answers = by_partition(source, &asked, results, |results| results.inspected);
         all_complete(source.partitions.iter().zip(answers).map(|(partition, answers)| {

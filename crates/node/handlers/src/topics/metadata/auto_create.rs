@@ -40,6 +40,10 @@ pub fn create_then_respond(
         Event { user: Some(call.user()), ..Event::new(kind::TOPIC, "a client has caused the creation of", cause) };
     HandlerResult::later(async move {
         let mut failures = create(&node, missing.clone(), event.user.as_deref()).await;
+        for failure in failures.iter().filter(|failure| failure.error.code == ErrorCode::POLICY_VIOLATION) {
+            node.cluster.events.warn_routine(refusal_event(failure, event.user.clone()));
+        }
+
         // The controller knows only that this node has asked.
         let created = missing.iter().filter(|name| node.view().image().topic(name).is_some());
         created.for_each(|name| event.add(name, None));
@@ -50,6 +54,14 @@ pub fn create_then_respond(
         // The latest view, because that of the request lacks the new topics.
         move |outbox: &mut Outbox| query.respond(&node, &node.view(), &failures, outbox)
     })
+}
+
+/// Returns the event that names the rule which has refused a topic. A Metadata response has no room for that.
+fn refusal_event(failure: &AutoTopicCreationFailure, user: Option<String>) -> Event {
+    let rules = failure.error.message.as_deref().unwrap_or_default();
+    let mut event = Event { user, ..Event::new(kind::RULE, "a rule has refused the automatic creation of", rules) };
+    event.add(&failure.name, None);
+    event
 }
 
 async fn create(node: &Node, missing: Vec<String>, user: Option<&str>) -> Vec<AutoTopicCreationFailure> {

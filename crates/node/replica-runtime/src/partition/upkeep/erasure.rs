@@ -1,5 +1,6 @@
 //! Has the log cleaner remove the values of some keys at once, and finds out whether it has (ADR 56).
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 
 use record::{Offset, Timestamp};
@@ -20,15 +21,21 @@ pub enum ErasureState {
 
 impl Upkeep<'_> {
     /// Takes the next step in the erasure of `keys`, whose tombstones are below `end`. Blocks, and may read the whole
-    /// log. The caller wakes the log cleaner.
-    pub fn erase(self, keys: &[Vec<u8>], end: Offset, now: Timestamp) -> ErasureState {
+    /// log. Adds the indexes of the keys that the log has to `found_keys`. The caller wakes the log cleaner.
+    pub fn erase(
+        self,
+        keys: &[Vec<u8>],
+        end: Offset,
+        now: Timestamp,
+        found_keys: &mut BTreeSet<usize>,
+    ) -> ErasureState {
         if self.0.reader.end().offset < end {
             return ErasureState::Waiting("the replica has not yet copied the tombstone from its leader".to_owned());
         }
         if !self.cleaning().claim_for_repair() {
             return ErasureState::Waiting("the log is being compacted or repaired".to_owned());
         }
-        let state = self.erase_claimed(keys, now);
+        let state = self.erase_claimed(keys, now, found_keys);
         self.cleaning().release();
         state.unwrap_or_else(|error| ErasureState::Waiting(format!("the log can't be searched: {error}")))
     }
@@ -38,7 +45,12 @@ impl Upkeep<'_> {
         Offset(self.cleaning().ordered_to.load(Relaxed))
     }
 
-    fn erase_claimed(self, keys: &[Vec<u8>], now: Timestamp) -> std::io::Result<ErasureState> {
+    fn erase_claimed(
+        self,
+        keys: &[Vec<u8>],
+        now: Timestamp,
+        found_keys: &mut BTreeSet<usize>,
+    ) -> std::io::Result<ErasureState> {
         let (log, dirty_part) = (&self.0.reader, || self.dirty_part(now).map_err(std::io::Error::other));
         let part = dirty_part()?;
         // After a truncation the ordered offset may be in the active segment, which no compaction reads.
@@ -47,6 +59,12 @@ impl Upkeep<'_> {
         }
         let (mut search, mut wanted) = (KeySearch::new(keys), None);
         let other_files = search.read_log(&self.0.dir, log)?;
+        for (index, last) in search.found.iter().enumerate() {
+            if last.value.is_some() || last.tombstone.is_some() {
+                found_keys.insert(index);
+            }
+        }
+
         for (index, LastRecords { value, tombstone }) in search.found.into_iter().enumerate() {
             let Some(value) = value else { continue };
             match tombstone.filter(|tombstone| *tombstone > value && *tombstone >= part.start) {

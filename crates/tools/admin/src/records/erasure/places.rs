@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use client::{Admin, ClientFilter, RequestError, Timestamp};
 
-use super::{Remedy, ReplicaErasure, TopicSearch};
+use super::{ReplicaErasure, TopicSearch};
 use crate::formatting::time;
 use crate::topics::configs::TopicConfigs;
 
@@ -100,8 +100,9 @@ impl Listing<'_> {
                 let is_fork = erased.iter().any(|erasure| erasure.forks.contains(&name));
                 let erasure = erased.iter().find(|erasure| erasure.topic.name == name);
                 let has_tombstones = erasure.is_some_and(|erasure| erasure.tombstones > 0);
+                let keeps_values = erasure.is_none_or(|erasure| erasure.refusal.is_some());
                 let kind = match search {
-                    Some(TopicSearch { remedy: Remedy::None, found, .. }) if !found.is_empty() => PlaceKind::Records,
+                    Some(search) if keeps_values && !search.found.is_empty() => PlaceKind::Records,
                     Some(search) if has_tombstones || !search.found.is_empty() => PlaceKind::Tombstones,
                     _ if erasure.is_some() => continue,
                     // Also one that was searched, because its files may have records that no consumer gets.
@@ -201,6 +202,7 @@ fn topic_places(
     let remedy = match search.map(|search| BTreeSet::from_iter(search.found.iter().map(|stored| stored.partition))) {
         None => format!("repeat the command with --topic {topic}"),
         Some(_) if configs.is_mirror() => "erase the key at the link's source first".to_owned(),
+        Some(_) if configs.is_compacted() => "remove the obstacle, and repeat the command".to_owned(),
         Some(partitions) if partitions.is_empty() => {
             "consumers get no such record, but a deleted one stays in the files until all of its segment is deleted"
                 .to_owned()

@@ -1,14 +1,18 @@
 //! [`ReplicaErasure`]: asks the nodes in rounds until no replica of a topic has a value of the keys.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use client::{
     Admin, Broker, BrokerId, Client, ErasureProgress, Offset, PartitionIndex, Producer, ProducerRecord, RequestError,
     Topic, UnerasedReplica,
 };
 
-use super::{Remedy, TopicSearch};
+use super::{KeyForm, Remedy, TopicSearch};
 use crate::records::key_deletion::{self, KeyDeletionError};
+
+/// The time in which a node must take the announcement of an erasure, before the next one is asked.
+const ANNOUNCEMENT_TIME: Duration = Duration::from_secs(2);
 
 /// The reason why a replica may still have a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +30,11 @@ pub struct ReplicaErasure {
     /// The topic with its replicas, as the last round has found it.
     pub topic: Topic,
     /// The bytes of the keys for which the nodes search.
-    pub keys: Vec<Vec<u8>>,
+    pub forms: Vec<KeyForm>,
+    /// The positions of the wanted keys that the nodes have found in their files.
+    pub found_keys: BTreeSet<usize>,
+    /// The reason why the topic has not taken one of the tombstones. The nodes don't search for that key.
+    pub refusal: Option<String>,
     /// The number of tombstones that the erasure has written.
     pub tombstones: usize,
     /// The replicas whose files were searched, and have no value.
@@ -43,15 +51,33 @@ pub struct ReplicaErasure {
 }
 
 impl ReplicaErasure {
-    /// Begins the erasure from a topic that has got its `tombstones`.
+    /// Begins the erasure from a topic: has a node keep an event, and writes the tombstones.
     ///
     /// # Errors
-    /// The leader of a partition refused or did not respond.
+    /// The topic is gone, or the leader of a partition refused or did not respond.
     pub async fn begin(
         client: &Client,
+        producer: &Producer,
         search: &TopicSearch,
-        tombstones: usize,
     ) -> Result<ReplicaErasure, KeyDeletionError> {
+        let admin = client.admin();
+        announce(&admin, &search.topic).await?;
+
+        let mut forms = search.forms.clone();
+        let mut tombstones = 0;
+        let mut refusal = None;
+        if let Remedy::Delete(deletion) = &search.remedy {
+            for (stored, written) in deletion.live().zip(deletion.apply(&admin, producer).await?) {
+                match written {
+                    Ok(_) => tombstones += 1,
+                    Err(error) => {
+                        forms.retain(|form| form.bytes != stored.bytes);
+                        refusal = Some(error.to_string());
+                    }
+                }
+            }
+        }
+
         let mut reader = client.batch_reader(&search.topic.name, key_deletion::READER).await?;
         let partitions: Vec<_> = reader.topic().partitions.iter().map(|partition| partition.index).collect();
         let mut ends = BTreeMap::new();
@@ -60,7 +86,9 @@ impl ReplicaErasure {
         }
         Ok(ReplicaErasure {
             topic: search.topic.clone(),
-            keys: search.forms.clone(),
+            forms,
+            found_keys: BTreeSet::new(),
+            refusal,
             tombstones,
             erased: BTreeSet::new(),
             set_aside: BTreeMap::new(),
@@ -81,11 +109,16 @@ impl ReplicaErasure {
         replicas.filter(|replica| !self.erased.contains(replica)).map(obstacle).collect()
     }
 
-    /// Asks each node that is not finished. Safe to cancel.
-    ///
-    /// # Errors
-    /// No broker tells where the replicas are, or the topic is gone.
-    pub async fn round(&mut self, admin: &Admin, producer: &Producer) -> Result<(), KeyDeletionError> {
+    /// Asks each node that is not finished. A failure becomes the obstacle of all their replicas. Safe to cancel.
+    pub async fn round(&mut self, admin: &Admin, producer: &Producer) {
+        if let Err(error) = self.ask_nodes(admin, producer).await {
+            for Obstacle { node, partition, .. } in self.obstacles() {
+                self.reasons.insert((node, partition), error.to_string());
+            }
+        }
+    }
+
+    async fn ask_nodes(&mut self, admin: &Admin, producer: &Producer) -> Result<(), KeyDeletionError> {
         let topic = admin.describe_topics(&[&self.topic.name]).await?.remove(0).1.map_err(RequestError::from)?;
         if topic.id != self.topic.id {
             return Err(KeyDeletionError::Recreated(topic.name));
@@ -96,7 +129,9 @@ impl ReplicaErasure {
             nodes.filter(|(left, node)| !left.is_empty() || !self.set_aside.contains_key(&node.id)).collect();
         let mut steps = tokio::task::JoinSet::new();
         for (replicas, Broker { id, address, .. }) in nodes {
-            let (admin, topic, keys) = (admin.clone(), self.topic.id, self.keys.clone());
+            let admin = admin.clone();
+            let topic = self.topic.id;
+            let keys: Vec<Vec<u8>> = self.forms.iter().map(|form| form.bytes.clone()).collect();
             steps.spawn(async move { (id, admin.erase_keys(&address, topic, &keys, &replicas).await, replicas) });
         }
         while let Some(step) = steps.join_next().await {
@@ -124,6 +159,10 @@ impl ReplicaErasure {
         producer: &Producer,
     ) {
         self.forks.extend(progress.forks);
+        let undeleted = progress.unfinished.iter().filter_map(|replica| replica.undeleted).map(|(key, _)| key);
+        for form in progress.found_keys.into_iter().chain(undeleted).filter_map(|key| self.forms.get(key)) {
+            self.found_keys.extend(&form.matches);
+        }
         if progress.unfinished.is_empty() {
             self.set_aside.insert(node, progress.set_aside);
         }
@@ -139,7 +178,7 @@ impl ReplicaErasure {
     /// compacted it away. Returns the obstacle of `replica` in words.
     async fn mend(&mut self, replica: UnerasedReplica, producer: &Producer) -> String {
         let UnerasedReplica { partition, reason, undeleted, .. } = replica;
-        let Some((key, offset)) = undeleted.filter(|(key, _)| *key < self.keys.len()) else { return reason };
+        let Some((key, offset)) = undeleted.filter(|(key, _)| *key < self.forms.len()) else { return reason };
         let end = self.ends.entry(partition).or_default();
         if offset >= *end {
             return format!(
@@ -149,7 +188,7 @@ impl ReplicaErasure {
         let Some(mended) = self.mended.as_mut().filter(|mended| !mended.contains(&(partition, key))) else {
             return format!("the value at offset {offset} has no tombstone");
         };
-        let tombstone = ProducerRecord::to(&self.topic.name).partition(partition).key(&self.keys[key]);
+        let tombstone = ProducerRecord::to(&self.topic.name).partition(partition).key(&self.forms[key].bytes);
         match async { producer.send(tombstone).await?.await }.await {
             Ok(delivered) => {
                 mended.insert((partition, key));
@@ -160,4 +199,15 @@ impl ReplicaErasure {
             Err(error) => format!("the value at offset {offset} needs a tombstone: {error}"),
         }
     }
+}
+
+/// Has one node keep the event of the erasure from `topic`.
+async fn announce(admin: &Admin, topic: &Topic) -> Result<(), RequestError> {
+    for node in admin.describe_cluster().await?.brokers {
+        let announced = tokio::time::timeout(ANNOUNCEMENT_TIME, admin.announce_erasure(&node.address, topic.id));
+        if matches!(announced.await, Ok(Ok(true))) {
+            break;
+        }
+    }
+    Ok(())
 }

@@ -6,9 +6,10 @@ use std::fmt;
 
 use cel::Value;
 use client::RecordParts;
-use expression::Wanted;
-use serde::Deserializer;
+use expression::{Decimal, Wanted};
 use serde::de::{DeserializeSeed, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_json::value::RawValue;
 
 use crate::records::guess;
 use crate::schemas::Side;
@@ -18,14 +19,24 @@ pub(super) const NAMES: [&str; 5] = ["key", "value", "headers", "offset", "times
 /// The largest number of values in one variable, which bounds its memory. A megabyte of JSON can't have more.
 const VALUES_MAX: usize = 1 << 19;
 
+/// The depth down to which numbers are exact. Each level reads the text of the levels below it once more.
+const EXACT_LEVELS: u8 = 32;
+
+/// Returns whether the numbers in `record` are exact decimals. Those of plain JSON are doubles, as in CEL.
+pub(super) fn is_exact(record: &RecordParts<'_>) -> bool {
+    record.decoded.key.is_some() || record.decoded.value.is_some()
+}
+
 /// Returns the `wanted` part of the variable `name`; `None` if it has too many values.
 pub(super) fn value_of(name: &str, wanted: &Wanted, topic: &str, record: &RecordParts<'_>) -> Option<Value> {
-    let builder = Builder { wanted, room: &Cell::new(VALUES_MAX) };
+    let builder = Builder { wanted, room: &Cell::new(VALUES_MAX), exact_levels: 0 };
+    let exact_levels = if is_exact(record) { EXACT_LEVELS } else { 0 };
     let part = |side, bytes: Option<&[u8]>, decoded: Option<&str>| {
         // Other JSON counts as text, so that the key `17` has the type of the key `17a`.
         let document = bytes.filter(|bytes| matches!(bytes.trim_ascii_start(), [b'{' | b'[', ..]));
         let guessed = || builder.deserialize(guess::of_record(topic, side, record.key, record.value)?.json).ok();
-        let built = decoded.map(str::as_bytes).or(document).and_then(|json| builder.parse(json));
+        let built =
+            decoded.map(str::as_bytes).or(document).and_then(|json| Builder { exact_levels, ..builder }.parse(json));
         built.or_else(guessed).or_else(|| (builder.room.get() > 0).then(|| text_or_bytes(bytes)))
     };
     match name {
@@ -61,7 +72,7 @@ pub(super) fn to_json(value: &Value) -> serde_json::Value {
                 fields.map.iter().map(|(name, value)| (name.to_string(), to_json(value))).collect();
             sorted.into_iter().collect()
         }
-        _ => serde_json::Value::Null,
+        other => Decimal::in_value(other).map(Decimal::to_f64).into(),
     }
 }
 
@@ -71,6 +82,8 @@ struct Builder<'w> {
     wanted: &'w Wanted,
     /// The number of values that may still be built.
     room: &'w Cell<usize>,
+    /// The number of further levels whose numbers keep all their digits.
+    exact_levels: u8,
 }
 
 impl Builder<'_> {
@@ -85,7 +98,20 @@ impl<'de> DeserializeSeed<'de> for Builder<'_> {
 
     fn deserialize<D: Deserializer<'de>>(self, source: D) -> Result<Value, D::Error> {
         self.room.set(self.room.get().checked_sub(1).ok_or_else(|| D::Error::custom("too many values"))?);
-        source.deserialize_any(self)
+        let Some(exact_levels) = self.exact_levels.checked_sub(1) else { return source.deserialize_any(self) };
+
+        // The parser gives a visitor only the double.
+        let text = <&RawValue>::deserialize(source)?.get();
+        let is_number = text.starts_with(|first: char| first == '-' || first.is_ascii_digit());
+        let is_whole = text.parse::<i64>().is_ok() || text.parse::<u64>().is_ok();
+        if is_number
+            && !is_whole
+            && let Some(decimal) = Decimal::parse(text)
+        {
+            return Ok(decimal.into());
+        }
+        let mut parser = serde_json::Deserializer::from_str(text);
+        parser.deserialize_any(Builder { exact_levels, ..self }).map_err(D::Error::custom)
     }
 }
 

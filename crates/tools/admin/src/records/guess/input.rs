@@ -19,7 +19,7 @@ impl<'b> Input<'b> {
 }
 
 /// Returns `bytes` as text, unless they have other control characters than those of the layout.
-pub(super) fn as_text(bytes: &[u8]) -> Option<&str> {
+pub fn as_text(bytes: &[u8]) -> Option<&str> {
     let is_binary = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r');
     str::from_utf8(bytes).ok().filter(|_| !bytes.iter().any(is_binary))
 }

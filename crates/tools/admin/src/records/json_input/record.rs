@@ -31,6 +31,8 @@ pub struct JsonRecord {
     value: Nullable,
     headers: Vec<(Vec<u8>, Nullable)>,
     timestamp: Option<Timestamp>,
+    /// `true` if the timestamp was written as a number, whose unit the input doesn't name.
+    has_numeric_timestamp: bool,
 }
 
 impl JsonRecord {
@@ -49,17 +51,28 @@ impl JsonRecord {
         }
         let value = take_bytes(&mut fields, VALUE)?;
         let time = "milliseconds since 1970, or a string such as \"2026-11-21T14:00:00Z\"";
+        let mut has_numeric_timestamp = false;
+        let timestamp = fields.take_as("timestamp", time, |written| {
+            has_numeric_timestamp = written.as_i64().is_some();
+            timestamp(&written)
+        })?;
         let record = JsonRecord {
             topic: fields.take_string("topic")?,
             partition: fields.take_number("partition", 0)?.map(PartitionIndex),
             key: take_bytes(&mut fields, KEY)?.flatten(),
             value: None,
             headers: fields.take("headers")?.map(|written| headers(&written)).transpose()?.unwrap_or_default(),
-            timestamp: fields.take_as("timestamp", time, |written| timestamp(&written))?,
+            timestamp,
+            has_numeric_timestamp,
         };
         fields.refuse_others("a record has `value`, and may have `key`, `headers`, `timestamp` and `partition`")?;
         let value = value.ok_or_else(|| InvalidInput::new("the field `value` is missing; null makes a tombstone"))?;
         Ok(JsonRecord { value, ..record })
+    }
+
+    /// Returns the timestamp if the input has it as a number, so that the caller can apply its unit.
+    pub fn numeric_timestamp_mut(&mut self) -> Option<&mut Timestamp> {
+        if self.has_numeric_timestamp { self.timestamp.as_mut() } else { None }
     }
 
     /// Replaces the key or the value by `bytes` that begin with the id of their schema. Removes the headers that name

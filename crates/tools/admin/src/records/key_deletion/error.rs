@@ -55,7 +55,7 @@ pub enum KeyDeletionError {
         /// The reason why the schema isn't available.
         reason: NotDecoded,
     },
-    /// Keys of several types have the wanted JSON.
+    /// Keys of several types are shown as the wanted text.
     #[error("`{key}` fits keys of several types: {}; give the right ones in hexadecimal digits", .forms.join(", "))]
     SeveralTypes {
         /// The key as the user has given it.

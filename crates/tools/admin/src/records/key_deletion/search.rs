@@ -10,7 +10,8 @@ use schema::SchemaId;
 
 use super::error::KeyDeletionError;
 use super::wanted::{KeyIndex, WantedKey};
-use crate::schemas::{Decoded, Decoder, FramedRecord, Registry, Side};
+use crate::records::{guess, hex};
+use crate::schemas::{Decoded, Decoder, FramedRecord, NotDecoded, Registry, RegistryError, Side};
 
 /// The number of partitions in one round of fetches. With [`FETCH_BYTES`] it bounds the memory.
 const ROUND_PARTITIONS: usize = 16;
@@ -38,9 +39,33 @@ pub struct StoredKey {
     pub(super) schema_header: Option<Vec<u8>>,
 }
 
+impl StoredKey {
+    /// Returns the name of the type of a key without a schema, such as `Long`.
+    pub fn plain_type(&self) -> &'static str {
+        match guess::of_key(&self.bytes) {
+            Some(guess) if guess.json.is_number() && self.bytes.len() == size_of::<i64>() => "Long",
+            Some(guess) => guess.format,
+            None => "text",
+        }
+    }
+
+    /// Returns the type and the bytes of the key in words; `None` if these are the bytes that were given for it in
+    /// `keys`.
+    pub fn other_form(&self, keys: &[WantedKey]) -> Option<String> {
+        if keys[self.matches[0]].bytes() == self.bytes {
+            return None;
+        }
+        let digits = hex::literal(&self.bytes);
+        Some(match &self.decoded {
+            Some(decoded) => format!("schema {}, {digits}", decoded.id),
+            None => format!("{}, {digits}", self.plain_type()),
+        })
+    }
+}
+
 /// The state of a search.
-struct KeySearch<'k> {
-    wanted: KeyIndex<'k>,
+struct KeySearch {
+    wanted: KeyIndex,
     decoder: Decoder,
     found: BTreeMap<PartitionIndex, BTreeMap<Vec<u8>, StoredKey>>,
 }
@@ -52,7 +77,7 @@ pub(super) async fn find(
     keys: &[WantedKey],
 ) -> Result<Vec<StoredKey>, KeyDeletionError> {
     let decoder = Decoder::new(registry.clone()).with_patience(SCHEMA_TIME);
-    let mut search = KeySearch { wanted: KeyIndex::of(keys), decoder, found: BTreeMap::new() };
+    let mut search = KeySearch { wanted: KeyIndex::new(keys), decoder, found: BTreeMap::new() };
     let mut unread = offset_ranges(reader).await?;
     while !unread.is_empty() {
         let round: Vec<_> = unread.drain(..unread.len().min(ROUND_PARTITIONS)).collect();
@@ -101,7 +126,7 @@ fn ends_early(partition: PartitionIndex, offset: Offset) -> KeyDeletionError {
     })
 }
 
-impl KeySearch<'_> {
+impl KeySearch {
     async fn read_batches(
         &mut self,
         partition: PartitionIndex,
@@ -140,26 +165,45 @@ impl KeySearch<'_> {
             (known.offset, known.is_deleted) = (offset, is_deleted);
             return Ok(());
         }
-        let decoded = match self.wanted.reads_json().then(|| FramedRecord::in_batch(record).key).flatten() {
-            Some(framed) => Some(self.decoder.load_and_decode(Side::Key, &framed).await),
-            None => None,
-        };
-        let matches = self.wanted.matches(bytes, decoded.as_ref().and_then(|decoded| decoded.json.as_deref().ok()));
-        if matches.is_empty() {
-            return match decoded.filter(|_| record.value.is_some()) {
-                // Small numbers in eight bytes begin like the id 0, which registries don't give.
-                Some(Decoded { id, json: Err(reason), .. }) if !reason.is_mismatch() && id != SchemaId::Number(0) => {
-                    Err(KeyDeletionError::Undecoded { partition, offset, reason })
+
+        let mut matches = self.wanted.matches_plain(bytes);
+        let mut decoded = None;
+        if matches.is_empty()
+            && self.wanted.reads_schemas()
+            && let Some(framed) = FramedRecord::in_batch(record).key
+        {
+            let key = self.decoder.load_and_decode(Side::Key, &framed).await;
+            match &key.json {
+                Ok(json) => matches = self.wanted.matches_decoded(json),
+                Err(reason) if record.value.is_some() && self.may_be_wanted(bytes, key.id, reason) => {
+                    return Err(KeyDeletionError::Undecoded { partition, offset, reason: reason.clone() });
                 }
-                _ => Ok(()),
-            };
+                Err(_) => {}
+            }
+            decoded = Some(key);
         }
+        if matches.is_empty() {
+            return Ok(());
+        }
+
         let header = record.headers.filter(|header| header.key == Side::Key.header().as_bytes()).last();
         let schema_header = header.and_then(|header| header.value).map(<[u8]>::to_vec);
-        let decoded = decoded.filter(|decoded| decoded.json.is_ok());
         let stored =
             StoredKey { partition, bytes: bytes.to_vec(), offset, is_deleted, decoded, matches, schema_header };
         self.found.entry(partition).or_default().insert(bytes.to_vec(), stored);
         Ok(())
+    }
+
+    /// Returns whether a stored key may be a wanted one, although it wasn't decoded with the schema `id`.
+    fn may_be_wanted(&self, bytes: &[u8], id: SchemaId, reason: &NotDecoded) -> bool {
+        let is_schema_missing = match reason {
+            NotDecoded::Mismatch(_) => return false,
+            NotDecoded::NoSchema(error) => error.is_not_found() || matches!(**error, RegistryError::Absent),
+            NotDecoded::NotRequested => true,
+        };
+
+        // A Long begins like a schema id: a small one like the id 0, which registries don't give.
+        let is_other_number = self.wanted.has_only_numbers && bytes.len() == size_of::<i64>() && is_schema_missing;
+        id != SchemaId::Number(0) && !is_other_number
     }
 }

@@ -21,6 +21,8 @@ pub struct ErasureProgress {
     pub set_aside: Vec<String>,
     /// The topics that began as a copy of this one.
     pub forks: Vec<String>,
+    /// The indexes of the keys of which the searched logs have a value or a tombstone.
+    pub found_keys: Vec<usize>,
 }
 
 /// A replica that may still have a value of an erased key.
@@ -44,6 +46,19 @@ impl Admin {
         self.client.check_own_api(address, ApiKey::ERASE_KEYS, "the erasure").await
     }
 
+    /// Reports to the node at `address` that an erasure from a topic begins. Returns whether the node has kept an event
+    /// for it. Needs Alter on the cluster.
+    ///
+    /// # Errors
+    /// The node refused or did not respond.
+    pub async fn announce_erasure(&self, address: &Address, topic_id: TopicId) -> Result<bool, RequestError> {
+        let request = EraseKeysRequest { topic_id, is_announcement: true, ..Default::default() };
+        let frame = self.client.call_own(address, &request, "the erasure").await?;
+        let response = frame.read::<EraseKeysResponse<'_>>()?;
+        Refusal::check_with(response.error_code, response.error_message, || "the erasure".to_owned())?;
+        Ok(response.has_event)
+    }
+
     /// Has the node at `address` take one step in the erasure of `keys` from its `replicas`, each with the offset
     /// behind its tombstones. Needs Alter on the cluster.
     ///
@@ -59,7 +74,7 @@ impl Admin {
         let partitions =
             replicas.iter().map(|(index, end)| PartitionToErase { partition_index: index.0, end_offset: end.0 });
         let keys = keys.iter().map(|bytes| KeyToErase { bytes }).collect();
-        let request = EraseKeysRequest { topic_id, keys, partitions: partitions.collect() };
+        let request = EraseKeysRequest { topic_id, keys, partitions: partitions.collect(), is_announcement: false };
         self.check_erasure_support(address).await?;
         let frame = self.client.connection_to(address).await?.call_unlisted_patiently(&request, WORK_TIME).await?;
         let response = frame.read::<EraseKeysResponse<'_>>()?;
@@ -73,6 +88,7 @@ impl Admin {
             unfinished: unfinished.collect(),
             set_aside: response.set_aside.iter().map(str::to_owned).collect(),
             forks: response.forks.iter().map(str::to_owned).collect(),
+            found_keys: response.found_keys.iter().filter_map(|index| usize::try_from(index).ok()).collect(),
         })
     }
 }

@@ -95,6 +95,24 @@ pub struct NodeStatus {
     pub damaged_segments: usize,
     /// The number of logs that wait for a check, after a sign of damage.
     pub unchecked_logs: usize,
+    /// The queues without a dead-letter topic whose jobs have run out of deliveries on the node lately.
+    pub dropped_jobs: Vec<DroppedJobs>,
+}
+
+/// The jobs that one queue has dropped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DroppedJobs {
+    /// The id of the share group; `None` if the client may not describe it.
+    pub queue: Option<String>,
+    /// The number of jobs.
+    pub count: u64,
+}
+
+impl DroppedJobs {
+    fn from_wire(drops: describe_cluster::StatusDrops<'_>) -> DroppedJobs {
+        DroppedJobs { queue: drops.queue.map(str::to_owned), count: u64::try_from(drops.count).unwrap_or(0) }
+    }
 }
 
 /// The worst disk of a broker whose writes have waited lately.
@@ -253,6 +271,7 @@ impl NodeStatus {
             topics_in_transactions: status.topics_in_transactions.iter().map(str::to_owned).collect(),
             has_hidden_transactions: status.has_hidden_transactions,
             tiering_problems: status.tiering_problems.iter().map(str::to_owned).collect(),
+            dropped_jobs: status.dropped_jobs.iter().map(DroppedJobs::from_wire).collect(),
             unchecked_logs: usize::try_from(status.unchecked_logs).unwrap_or(0),
             damaged_segments: usize::try_from(status.damaged_segments).unwrap_or(0),
             denied_transaction_checks: usize::try_from(status.denied_transaction_checks).unwrap_or(0),

@@ -14,7 +14,7 @@ fn batch(compression: Compression) -> Vec<u8> {
 fn decode(bytes: &[u8], from: i64) -> Result<Vec<ConsumerRecord>, Damage> {
     let mut out = Vec::new();
     let batch = Batch::parse(bytes)?;
-    let span = WantedOffsetRange { from: Offset(from), end: None, check_crc: true };
+    let span = WantedOffsetRange { from: Offset(from), end: None, times: TimeRange::default(), check_crc: true };
     decode_batch(&batch, span, (&"t".into(), PartitionIndex(1)), &mut Vec::new(), &mut out)?;
     Ok(out)
 }

@@ -1,5 +1,6 @@
 //! [`FilesToApply`]: the files of `ottla apply` with which a temporary cluster begins.
 
+use std::collections::HashMap;
 use std::path::PathBuf;
 
 use apply::execution::{Execution, Status};
@@ -7,7 +8,7 @@ use apply::plan::{ExistingPasswords, Plan};
 use apply::propagation;
 use apply::state::ClusterState;
 use apply::wanted::Wanted;
-use client::Client;
+use client::{Client, Password};
 
 use super::{fail_with, inputs};
 use crate::command_error::CommandError;
@@ -30,13 +31,17 @@ impl FilesToApply {
     }
 
     /// Makes all changes, and waits until all nodes show them. A new cluster has nothing to lose, so none is a risk.
-    pub async fn apply_to(&self, client: &Client) -> Result<(), CommandError> {
-        let (Some(wanted), admin) = (&self.0, &client.admin()) else { return Ok(()) };
+    /// Returns the passwords of the new users.
+    pub async fn apply_to(&self, client: &Client) -> Result<HashMap<String, Password>, CommandError> {
+        let Some(wanted) = &self.0 else { return Ok(HashMap::new()) };
+        let admin = &client.admin();
         let plan = Plan::new(wanted, &ClusterState::read(admin, wanted).await?, ExistingPasswords::Keep);
         CommandError::of_all(plan.conflicts.iter().map(CommandError::failed))?;
-        let execution = Execution::prepare(admin, &plan.changes, inputs::read_passwords(&plan.changes)?).await?;
+
+        let passwords = inputs::read_passwords(&plan.changes)?;
+        let execution = Execution::prepare(admin, &plan.changes, passwords.clone()).await?;
         fail_with(execution.run(&mut vec![Status::Planned; plan.changes.len()], || ()).await)?;
         propagation::wait(admin, wanted, &execution.replacing_passwords()).await.map_err(CommandError::failed)?;
-        Ok(())
+        Ok(passwords)
     }
 }

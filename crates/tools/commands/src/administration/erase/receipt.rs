@@ -3,9 +3,10 @@
 use std::io;
 
 use admin::formatting::{plural, time};
-use admin::records::erasure::{Obstacle, Place, Remedy, ReplicaErasure, TopicSearch};
+use admin::records::erasure::{Obstacle, Place, Remedy, ReplicaErasure, TOPIC, TopicSearch};
 use admin::records::hex;
 use admin::records::key_deletion::{StoredKey, WantedKey};
+use admin::results::{ItemResult, ItemStatus, Results};
 use client::Timestamp;
 use serde_json::{Value, json};
 
@@ -21,6 +22,8 @@ pub struct Receipt<'a> {
     pub keys: &'a [WantedKey],
     pub searched: &'a [TopicSearch],
     pub erased: &'a [ReplicaErasure],
+    /// The result for each topic and key; without an execution, only for the topics that could not be searched.
+    pub results: &'a Results,
     /// The places that may still have the keys.
     pub places: Vec<Place>,
     /// `false` if the command has only searched.
@@ -47,16 +50,21 @@ impl Receipt<'_> {
             lines.push(format!("topic `{}`: {}", search.topic.name, self.verdict(search)));
             for stored in &search.found {
                 let StoredKey { partition, offset, .. } = stored;
-                let (key, last) =
-                    (&self.keys[stored.matches[0]], if stored.is_deleted { "tombstone" } else { "record" });
+                let key = &self.keys[stored.matches[0]];
+                let form = stored.other_form(self.keys).map(|form| format!(" ({form})")).unwrap_or_default();
+                let last = if stored.is_deleted { "tombstone" } else { "record" };
                 lines.push(format!(
-                    "  key `{key}` was found in partition {partition}, its last {last} at offset {offset}"
+                    "  key `{key}`{form} was found in partition {partition}, its last {last} at offset {offset}"
                 ));
             }
             for Obstacle { node, partition, reason } in self.erasure_of(search).iter().flat_map(|one| one.obstacles()) {
                 lines.push(format!("  partition {partition} on node {node}: {reason}"));
             }
         }
+        for item in self.results.items().iter().filter(|item| !self.has_own_line(item)) {
+            lines.push(item.to_string());
+        }
+
         if !self.is_executed {
             return [lines, vec!["nothing was changed; --execute erases".to_owned()]].concat();
         }
@@ -69,20 +77,38 @@ impl Receipt<'_> {
         lines
     }
 
+    /// Returns whether the lines of the searched topics show `item`.
+    fn has_own_line(&self, item: &ItemResult) -> bool {
+        match item.kind {
+            TOPIC => self.searched.iter().any(|search| search.topic.name == item.name),
+            _ => item.status != ItemStatus::NotFound,
+        }
+    }
+
+    fn result_of(&self, search: &TopicSearch) -> Option<&ItemResult> {
+        self.results.find(TOPIC, &search.topic.name)
+    }
+
     fn verdict(&self, search: &TopicSearch) -> String {
+        let result = self.result_of(search);
         let Some(erasure) = self.erasure_of(search) else {
-            return match (&search.remedy, search.found.is_empty()) {
-                (_, true) => "no record that consumers can read has the key",
-                (Remedy::None, _) => "the records stay, because the topic is not compacted, or is a mirror",
-                _ => "can be erased",
-            }
-            .to_owned();
+            return match (&search.remedy, result) {
+                (Remedy::Delete(_) | Remedy::Compact, Some(failure)) => format!("NOT erased; {failure}"),
+                _ if search.found.is_empty() => "no record that consumers can read has the key".to_owned(),
+                (Remedy::None, _) => "the records stay, because the topic is not compacted, or is a mirror".to_owned(),
+                _ => "can be erased".to_owned(),
+            };
         };
+
         let (written, left) = (plural(erasure.tombstones as u64, "tombstone"), erasure.obstacles().len() as u64);
         let all = plural(erasure.topic.partitions.iter().map(|of| of.replicas.len() as u64).sum(), "replica");
-        match left {
-            0 => format!("erased; wrote {written}, and no file of its {all} has a value of the key"),
-            _ => format!("NOT erased; wrote {written}, but {left} of its {all} may still have a value"),
+        match (result.map(|result| result.status), &erasure.refusal) {
+            (Some(ItemStatus::Done), _) => {
+                format!("erased; wrote {written}, and no file of its {all} has a value of the key")
+            }
+            (Some(ItemStatus::NotFound), _) => format!("the key was not found in the logs of its {all}"),
+            (_, Some(refusal)) => format!("NOT erased; wrote {written}, but another one was refused: {refusal}"),
+            (_, None) => format!("NOT erased; wrote {written}, but {left} of its {all} may still have a value"),
         }
     }
 
@@ -92,6 +118,7 @@ impl Receipt<'_> {
             "time": time(self.now),
             "keys": Vec::from_iter(self.keys.iter().map(WantedKey::to_string)),
             "executed": self.is_executed,
+            "results": self.results,
             "topics": Vec::from_iter(self.searched.iter().map(|search| self.topic_json(search))),
             "may_remain": self.is_executed.then(|| Vec::from_iter(self.places.iter().map(place))),
             "limits": LIMITS,
@@ -112,9 +139,9 @@ impl Receipt<'_> {
             "topic": search.topic.name,
             "found": Vec::from_iter(found),
             "erasable": !matches!(search.remedy, Remedy::None),
-            "erased": obstacles.as_ref().is_some_and(Vec::is_empty),
+            "erased": self.result_of(search).is_some_and(|result| result.status == ItemStatus::Done),
             "tombstones_written": erasure.map_or(0, |one| one.tombstones),
-            "checked_keys_hex": Vec::from_iter(erasure.iter().flat_map(|one| &one.keys).map(|key| hex::literal(key))),
+            "checked_keys_hex": Vec::from_iter(erasure.iter().flat_map(|one| &one.forms).map(|form| hex::literal(&form.bytes))),
             "checked_replicas": Vec::from_iter(checked),
             "obstacles": Vec::from_iter(obstacles.iter().flatten().map(obstacle)),
         })

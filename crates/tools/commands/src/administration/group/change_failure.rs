@@ -13,6 +13,8 @@ impl From<GroupChangeError> for CommandError {
                 .expect_err("the error has at least one refusal"),
             GroupChangeError::OtherType { .. } => CommandError::failed(error),
             GroupChangeError::HasMembers(_) => CommandError::failed(error).with_hint(Some(STOP_MEMBERS_HINT)),
+            GroupChangeError::TimeAsOffset(..) => CommandError::failed(error)
+                .with_hint(Some("--to-datetime takes a time, also as @ and milliseconds, and --to-latest the end")),
             GroupChangeError::NoLeader(_) => CommandError::failed(error)
                 .with_hint(Some("start the nodes with its replicas, or name the others, as in --topic orders:0,3")),
             GroupChangeError::NothingToShift(partition) => {

@@ -1,11 +1,10 @@
 //! `ottla group redrive`: sends the dead letters of a queue back to the partitions that they came from.
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::pin::pin;
 use std::time::Duration;
 
-use admin::dead_letters::{HandledLetter, LetterId, Redrive, RedriveDecision, RedriveError};
+use admin::dead_letters::{LetterId, Redrive, RedriveError, RedriveTally};
 use admin::escape::on_one_line;
 use admin::formatting::plural;
 use client::{Client, TransactionError};
@@ -17,8 +16,6 @@ use crate::output::OutputFormat;
 
 /// The longest wait for the end of the open transaction after Ctrl-C or SIGTERM.
 const GRACE: Duration = Duration::from_secs(5);
-/// The largest number of letters that get a warning of their own.
-const WARNINGS_MAX: u64 = 10;
 
 /// Send the records in a dead-letter queue (DLQ) back to their topic; without --execute only count them
 #[derive(Debug, clap::Args)]
@@ -47,54 +44,48 @@ pub struct GroupRedriveArgs {
     execute: bool,
 }
 
-/// The numbers of letters with each fate.
-#[derive(Default)]
-struct LetterCounts {
-    /// The number of jobs for each topic.
-    sent: BTreeMap<String, u64>,
-    skipped: u64,
-    /// The number of letters whose job or partition is gone.
-    gone: u64,
-}
-
 /// Sends or counts the letters, and prints their numbers.
 pub async fn run(args: &GroupRedriveArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
-    let mut redrive = match args.execute {
-        true => Redrive::start(client, &args.queue, args.from_topic.as_deref()).await?,
-        false => Redrive::plan(client, &args.queue, args.from_topic.as_deref()).await?,
+    let mut redrive = if args.execute {
+        Redrive::start(client, &args.queue, args.from_topic.as_deref()).await?
+    } else {
+        Redrive::plan(client, &args.queue, args.from_topic.as_deref()).await?
     };
-    redrive.skip(&args.skip);
-    let mut counts = LetterCounts::default();
+    redrive.skip(&args.skip).await?;
+
+    let mut tally = RedriveTally::default();
     if let Some(letter) = args.only {
-        counts.add(vec![redrive.only(letter).await?]);
+        tally.add(redrive.only(letter).await?);
     }
-    let ended = run_rounds(&mut redrive, &mut counts).await;
-    if ended.is_ok() || !counts.sent.is_empty() {
-        counts.print(args, redrive.topic(), output)?;
+    let ended = run_rounds(&mut redrive, &mut tally).await;
+
+    let results = tally.results();
+    for warning in results.warnings().map(ToString::to_string).chain(tally.unchecked_warning()) {
+        // A closed stderr must not fail the command.
+        let _ = writeln!(io::stderr(), "warning: {}", on_one_line(&warning));
+    }
+    if ended.is_ok() || !tally.sent.is_empty() {
+        print(&tally, args, redrive.topic(), output)?;
     }
     ended?;
-    if args.execute && counts.gone > 0 {
-        let letters = plural(counts.gone, "letter");
-        return Err(CommandError::failed(format!("{letters} could not be sent back, and no later run tries again")));
-    }
-    Ok(())
+    if args.execute { CommandError::check(&results) } else { Ok(()) }
 }
 
-async fn run_rounds(redrive: &mut Redrive, counts: &mut LetterCounts) -> Result<(), CommandError> {
+async fn run_rounds(redrive: &mut Redrive, tally: &mut RedriveTally) -> Result<(), CommandError> {
     let mut signals = SignalListener::listen()?;
     loop {
         let mut round = pin!(redrive.next_round());
         let signal = tokio::select! {
             letters = &mut round => {
                 let Some(letters) = letters? else { return Ok(()) };
-                counts.add(letters);
+                tally.extend(letters);
                 continue;
             }
             signal = signals.caught() => signal,
         };
         // An open transaction would hold up the readers of committed records until its time-out.
         if let Ok(Ok(Some(letters))) = tokio::time::timeout(GRACE, round).await {
-            counts.add(letters);
+            tally.extend(letters);
         }
         let kind = match signal {
             StopSignal::Interrupt => CommandFailureKind::Interrupted,
@@ -104,54 +95,32 @@ async fn run_rounds(redrive: &mut Redrive, counts: &mut LetterCounts) -> Result<
     }
 }
 
-impl LetterCounts {
-    fn add(&mut self, letters: Vec<HandledLetter>) {
-        for HandledLetter { id, source, fate } in letters {
-            match fate {
-                RedriveDecision::Sent => *self.sent.entry(source.topic).or_default() += 1,
-                RedriveDecision::Skipped => self.skipped += 1,
-                RedriveDecision::JobGone => {
-                    self.add_gone(id, &format!("has no copy, and its job is no longer in {source}"))
-                }
-                RedriveDecision::PartitionGone => {
-                    self.add_gone(id, &format!("is from {source}, which no longer exists"))
-                }
-            }
-        }
+fn print(tally: &RedriveTally, args: &GroupRedriveArgs, from: &str, output: OutputFormat) -> io::Result<()> {
+    let (sent, left) = if args.execute { ("sent", "left") } else { ("would send", "would leave") };
+    let mut lines = Vec::new();
+    for (topic, count) in &tally.sent {
+        lines.push(format!("{sent} {} of `{from}` back to `{topic}`", plural(*count, "letter")));
+    }
+    if tally.skipped + tally.gone > 0 {
+        lines.push(format!("{left} out {}", plural(tally.skipped + tally.gone, "letter")));
+    }
+    if lines.is_empty() {
+        lines.push(format!("`{from}` has no new letters of the queue `{}`", args.queue));
+    } else if !args.execute {
+        lines.push("nothing was changed; --execute does it".to_owned());
     }
 
-    fn add_gone(&mut self, letter: LetterId, reason: &str) {
-        self.gone += 1;
-        if self.gone <= WARNINGS_MAX {
-            // A closed stderr must not fail the command.
-            let _ = writeln!(io::stderr(), "warning: letter {letter} {}", on_one_line(reason));
-        }
-    }
-
-    fn print(&self, args: &GroupRedriveArgs, from: &str, output: OutputFormat) -> io::Result<()> {
-        let (sent, left) = if args.execute { ("sent", "left") } else { ("would send", "would leave") };
-        let line =
-            |(topic, count): (_, &u64)| format!("{sent} {} of `{from}` back to `{topic}`", plural(*count, "letter"));
-        let mut lines: Vec<String> = self.sent.iter().map(line).collect();
-        if self.skipped + self.gone > 0 {
-            lines.push(format!("{left} out {}", plural(self.skipped + self.gone, "letter")));
-        }
-        if lines.is_empty() {
-            lines.push(format!("`{from}` has no new letters of the queue `{}`", args.queue));
-        } else if !args.execute {
-            lines.push("nothing was changed; --execute does it".to_owned());
-        }
-        let result = json!({
-            "group": args.queue,
-            "from_topic": from,
-            "sent": self.sent.values().sum::<u64>(),
-            "topics": self.sent,
-            "skipped": self.skipped,
-            "gone": self.gone,
-            "executed": args.execute,
-        });
-        output.line(&lines.join("\n"), &result)
-    }
+    let result = json!({
+        "group": args.queue,
+        "from_topic": from,
+        "sent": tally.sent_total(),
+        "topics": tally.sent,
+        "unchecked": tally.unchecked,
+        "skipped": tally.skipped,
+        "gone": tally.gone,
+        "executed": args.execute,
+    });
+    output.line(&lines.join("\n"), &result)
 }
 
 impl From<RedriveError> for CommandError {
@@ -163,6 +132,7 @@ impl From<RedriveError> for CommandError {
             RedriveError::NotWaiting(_) | RedriveError::Gone(..) | RedriveError::TooManyAlone => {
                 return CommandError::failed(error);
             }
+            RedriveError::NoSuchLetter(..) => return CommandError::of(CommandFailureKind::Existence, error),
             RedriveError::NoTopic(_) => "--from-topic names a topic that has earlier letters of the queue",
             RedriveError::NotStored(..) => {
                 "remove the cause, such as a low max.message.bytes, and run the command again, or leave the letter out \

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use admin::datetime;
 use admin::escape::on_one_line;
 use admin::formatting::plural;
+use admin::groups::new_queue;
 use admin::groups::reset::{self, OffsetChange, ResetPlan, ResetTargets};
 use admin::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from_file, topic_partitions};
 use admin::groups::{CommitResults, GroupChangeError, OffsetKind, StoredOffsets};
@@ -69,8 +70,8 @@ struct ResetTargetArgs {
     #[arg(long, value_name = "N", allow_hyphen_values = true)]
     shift_by: Option<i64>,
     /// Set the committed offset to the first record from this time on; in UTC without a zone
-    #[arg(long, value_name = "TIME", value_parser = datetime::parse_or_ago, allow_hyphen_values = true)]
-    to_datetime: Option<i64>,
+    #[arg(long, value_name = "TIME", value_parser = datetime::parse_time, allow_hyphen_values = true)]
+    to_datetime: Option<Timestamp>,
     /// Set the committed offset to the first record of the last DURATION, such as 2h or P1DT2H
     #[arg(long, value_name = "DURATION", value_parser = datetime::parse_duration)]
     by_duration: Option<i64>,
@@ -86,7 +87,7 @@ impl ResetTargetArgs {
             ResetTargetArgs { to_offset: Some(offset), .. } => OffsetResetTarget::Offset(Offset(offset)),
             ResetTargetArgs { to_earliest: true, .. } => OffsetResetTarget::Earliest,
             ResetTargetArgs { shift_by: Some(by), .. } => OffsetResetTarget::ShiftBy(by),
-            ResetTargetArgs { to_datetime: Some(ms), .. } => OffsetResetTarget::Time(Timestamp(ms)),
+            ResetTargetArgs { to_datetime: Some(time), .. } => OffsetResetTarget::Time(time),
             ResetTargetArgs { by_duration: Some(ago), .. } => {
                 OffsetResetTarget::Time(Timestamp(datetime::before(now_ms(), ago)))
             }
@@ -126,6 +127,9 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
         return show(&changes, None, output);
     }
     obstacle.map_or(Ok(()), Err)?;
+    if stored.kind == OffsetKind::ShareStart && stored.described.is_none() {
+        set_up_queue(&args.group, admin, output).await?;
+    }
     let outcomes = stored.replace(reset::new_offsets(&changes), admin).await?;
     show(&changes, Some(&outcomes), output)?;
     let failed = reset::first_failure(&changes, &outcomes);
@@ -134,6 +138,17 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
         output.line(&note, &Value::Null)?;
     }
     failed.map_or(Ok(()), |refusal| Err(refusal.into()))
+}
+
+async fn set_up_queue(queue: &str, admin: &Admin, output: OutputFormat) -> io::Result<()> {
+    let setup = new_queue::set_up(queue, admin).await;
+    if let Some(warning) = setup.warning(queue) {
+        writeln!(io::stderr(), "warning: {}", on_one_line(&warning))?;
+    }
+    match setup.summary(queue) {
+        Some(summary) if !output.json => output.line(&summary, &Value::Null),
+        _ => Ok(()),
+    }
 }
 
 /// Returns the partitions whose committed offsets the user wants to change, each with its target. `topics` are those of

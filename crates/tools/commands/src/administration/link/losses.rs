@@ -83,12 +83,12 @@ fn warnings(status: &LinkStatus) -> impl Iterator<Item = String> {
             &report.unstarted_share_groups,
             "; these share groups read some partitions from the beginning, unless you run `ottla group reset`",
         ),
-        line("offsets that the link may not read", &report.denied_groups, ""),
         line("check the configs of these share groups", &report.differing_share_groups, ""),
         (!report.has_listed_topics || report.checkpoint_age_ms < 0)
             .then(|| "unknown: whether topics lack a mirror, and whether groups have read here".to_owned()),
     ];
-    lines.into_iter().flatten()
+    let hidden: Vec<String> = admin::links::hidden::results(status).items().iter().map(ToString::to_string).collect();
+    lines.into_iter().flatten().chain(hidden)
 }
 
 fn is_lost(of: &MirrorStatus) -> bool {

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::requests::Link;
 use crate::command_error::CommandError;
-use crate::input::confirmation::confirm;
+use crate::input::confirmation::confirm_explicitly;
 use crate::output::OutputFormat;
 
 /// The configs of a kept topic, which may have the only copy of its records.
@@ -38,7 +38,7 @@ pub struct LinkResyncArgs {
     /// Also replace the schema registry's topic; ids in this cluster's own records may then mean other schemas
     #[arg(long)]
     replace_schemas: bool,
-    /// Resync without confirmation; implied if stdin is not a terminal
+    /// Resync without confirmation; needed if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
 }
@@ -87,7 +87,7 @@ pub async fn run(args: &LinkResyncArgs, admin: &Admin, output: OutputFormat) -> 
         stable_ends(admin, &topics[*name]).await?;
     }
     let question = format!("replace {} by new, read-only mirrors?", listed(&Vec::from_iter(&chosen)));
-    confirm(args.yes, &question, "nothing was changed")?;
+    confirm_explicitly(args.yes, &question, "nothing was changed")?;
     let mut replaced = Vec::new();
     for name in &chosen {
         let stem = format!("{}{DIVERGED_SUFFIX}", &name[..name.len().min(NAME_BYTES_MAX)]);

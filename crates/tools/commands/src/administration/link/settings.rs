@@ -39,7 +39,7 @@ pub struct LinkSettingsArgs {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     schemas: Option<bool>,
     /// Bytes per second that each broker fetches at most; 0 for no limit
-    #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(i64).range(0..))]
+    #[arg(long, value_name = "BYTES", value_parser = datetime::parse_size)]
     rate: Option<i64>,
     /// Time between two checkpoints, which copy the offsets of groups; at first 5s
     #[arg(long, value_name = "DURATION", value_parser = datetime::parse_duration)]
@@ -48,8 +48,8 @@ pub struct LinkSettingsArgs {
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(i16).range(1..))]
     replication_factor: Option<i16>,
     /// Leave out the records before this time, such as 2027-01-31 or -1h, in uncompacted topics that get a mirror now
-    #[arg(long, value_name = "TIME", value_parser = datetime::parse_or_ago, allow_hyphen_values = true)]
-    since: Option<i64>,
+    #[arg(long, value_name = "TIME", value_parser = datetime::parse_time, allow_hyphen_values = true)]
+    since: Option<record::Timestamp>,
 }
 
 impl LinkSettingsArgs {
@@ -89,7 +89,7 @@ impl LinkSettingsArgs {
             rate: self.rate.unwrap_or(old.rate),
             checkpoint_interval_ms: interval_ms.unwrap_or(old.checkpoint_interval_ms),
             replication_factor: self.replication_factor.unwrap_or(old.replication_factor),
-            since_ms: self.since.unwrap_or(old.since_ms),
+            since_ms: self.since.map_or(old.since_ms, |since| since.0),
         };
         Ok(LinkAlteration { settings, ..Default::default() })
     }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use admin::datetime;
 use admin::escape::on_one_line;
 use admin::formatting::plural;
+use admin::links::hidden;
 use admin::links::problems::{self, is_damaged, listed};
 use admin::links::readiness::{
     PromotionRules, behind_because, incomplete_because, repeats_because, unpromotable_because,
@@ -22,7 +23,7 @@ use tokio::time::{Instant, sleep};
 use super::losses::losses;
 use super::requests::{Link, POLL};
 use crate::command_error::CommandError;
-use crate::input::confirmation::confirm;
+use crate::input::confirmation::confirm_explicitly;
 use crate::output::OutputFormat;
 
 /// The time between two requests that a link shall hurry.
@@ -74,7 +75,7 @@ pub struct LinkFailoverArgs {
     /// Only show what may be lost
     #[arg(long)]
     dry_run: bool,
-    /// Fail over without confirmation; implied if stdin is not a terminal
+    /// Fail over without confirmation; needed if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
 }
@@ -85,6 +86,9 @@ pub async fn wait(args: &LinkWaitArgs, admin: &Admin, output: OutputFormat) -> R
     if !status.link.state.is_mirroring() {
         return Err(CommandError::failed(format!("link `{}` is {}", args.name, status.link.state.name())));
     }
+    for item in hidden::results(&status).items() {
+        writeln!(io::stderr(), "warning: {}", on_one_line(&item.to_string()))?;
+    }
     Ok(output.line(&format!("link `{}` has caught up", args.name), &json!(LinkSummary::of(&status)))?)
 }
 
@@ -94,6 +98,11 @@ pub async fn promote(args: &LinkPromoteArgs, admin: &Admin, output: OutputFormat
     let quiet = Duration::from_millis(args.quiet_time.unsigned_abs());
     let before =
         until_ready(link, args.timeout, Some(PromotionRules { quiet, ignores_members: args.ignore_members })).await?;
+    if before.link.state.is_mirroring() {
+        let hint = "the link is not promoted; let it describe and read these topics at the source, or leave them out \
+                    with `ottla link alter --exclude`";
+        CommandError::check(&hidden::results(&before)).map_err(|error| error.with_hint(Some(hint)))?;
+    }
     let objections = [
         (incomplete_because(&before).filter(|_| !args.accept_gap), "--accept-gap promotes the link all the same"),
         (repeats_because(&before).filter(|_| !args.allow_repeats), "--allow-repeats promotes the link all the same"),
@@ -131,7 +140,7 @@ pub async fn fail_over(args: &LinkFailoverArgs, admin: &Admin, output: OutputFor
         return Ok(output.line(&text, &json!(LinkSummary::of(&before)))?);
     }
     let question = format!("{}\nfail over, and end the link permanently?", losses(&before));
-    confirm(args.yes || !before.link.state.is_mirroring(), &question, "the link is unchanged")?;
+    confirm_explicitly(args.yes || !before.link.state.is_mirroring(), &question, "the link is unchanged")?;
     link.alter(action::FAIL_OVER, LinkAlteration { gap: args.gap, ..Default::default() }).await?;
     let status = with_findings(until_ended(link).await?, before.report);
     let text =

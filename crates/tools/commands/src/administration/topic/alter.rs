@@ -2,6 +2,7 @@
 
 use admin::config_keys::check_unset;
 use admin::key_value::config_value;
+use admin::topics::internal::InternalTopicChange;
 use client::{Admin, ConfigResource};
 use serde_json::json;
 
@@ -35,6 +36,10 @@ pub struct TopicAlterArgs {
 
 /// Adds the partitions and changes the configs of the topic, as the options demand.
 pub async fn run(args: TopicAlterArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    if args.partitions.is_some() {
+        InternalTopicChange::MorePartitions.refuse(&args.name).map_err(CommandError::failed)?;
+    }
+
     let set = args.set.into_iter().map(|(key, value)| (key, Some(value)));
     let changes: Vec<_> = set.chain(args.unset.iter().map(|key| (key.clone(), None))).collect();
     let resource = ConfigResource::Topic(args.name.clone());

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 
 use admin::formatting::{plural, time};
 use admin::topics::deletion::{kept_topics, undelete_notice};
+use admin::topics::internal::InternalTopicChange;
 use admin::topics::registry_topic::SchemaLoss;
 use admin::topics::tiering_survey::TieringSurvey;
 use client::{Admin, Client, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
@@ -42,6 +43,10 @@ pub struct TopicDeleteArgs {
 
 /// Deletes the topics after a question to the user, and prints for each one whether it can be undeleted.
 pub async fn run(args: &TopicDeleteArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
+    for name in &args.names {
+        InternalTopicChange::Deletion.refuse(name).map_err(CommandError::failed)?;
+    }
+
     let admin = &client.admin();
     if !args.now {
         check_deletion(&args.names, client).await?;

@@ -6,14 +6,13 @@ use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
 
 use admin::formatting::plural;
-use admin::invalid_input::InvalidInput;
 use admin::records::hex;
 use admin::records::key_deletion::{KeyDeletion, KeyDeletionError, StoredKey, WantedKey};
 use admin::schemas::Registry;
 use client::{Client, Offset, ProducerConfig};
 use serde_json::json;
 
-use crate::command_error::{CommandError, CommandFailureKind};
+use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
 
@@ -33,11 +32,11 @@ that are stored there. It writes nothing unless it could search all partitions."
 pub struct DeleteKeyArgs {
     /// Name of the topic
     name: String,
-    /// Keys as text. For keys with a schema: the JSON that `ottla consume -K --decode` prints, under any schema id
+    /// Keys as Ottla shows them: text, a number, a UUID, or JSON in any layout and under any schema id
     #[arg(value_name = "KEY", allow_negative_numbers = true, required_unless_present = "key_hex")]
     keys: Vec<OsString>,
     /// A key with exactly these bytes, in hexadecimal digits; may be repeated
-    #[arg(long, value_name = "HEX", value_parser = exact_key)]
+    #[arg(long, value_name = "HEX", value_parser = WantedKey::from_hex)]
     key_hex: Vec<WantedKey>,
     /// Skip keys that the topic doesn't have, instead of failing
     #[arg(long)]
@@ -71,33 +70,31 @@ pub async fn run(
     let texts = args.keys.iter().map(|key| WantedKey::Text(key.as_bytes().to_vec()));
     let keys: Vec<_> = texts.chain(args.key_hex.iter().cloned()).collect();
     let plan = KeyDeletion::plan(client, registry, &args.name, &keys).await.map_err(refusal)?;
-    if !plan.missing.is_empty() && !args.if_exists {
-        let missing: Vec<_> = plan.missing.iter().map(|key| format!("`{key}`")).collect();
-        let message = format!("topic `{}` has no key {}; nothing was written", args.name, missing.join(", "));
-        let hint = "--key-hex takes a binary key, and --if-exists skips missing ones";
-        return Err(CommandError::of(CommandFailureKind::Existence, message).with_hint(Some(hint)));
+    if !args.if_exists {
+        let hint = "nothing was written; --key-hex takes a binary key, and --if-exists skips missing ones";
+        CommandError::check(&plan.missing_keys()).map_err(|error| error.with_hint(Some(hint)))?;
     }
-    let (mut outcomes, mut failures) = (Vec::new(), Vec::new());
-    outcomes.extend(plan.found.iter().filter(|one| one.is_deleted).map(|one| (one, Outcome::AlreadyDeleted)));
+
+    let deleted_before = plan.found.iter().filter(|stored| stored.is_deleted);
+    let mut outcomes: Vec<_> = deleted_before.map(|stored| (stored, Outcome::AlreadyDeleted)).collect();
+    let mut written = Vec::new();
     if args.dry_run {
         outcomes.extend(plan.live().map(|stored| (stored, Outcome::Found)));
     } else if let count @ 1.. = plan.live().count() {
         let question = format!("write {} to topic `{}`?", plural(count as u64, "tombstone"), args.name);
         confirm(args.yes, &question, "nothing was written")?;
         let producer = client.producer(ProducerConfig { delivery_timeout: DELIVERY_TIME, ..ProducerConfig::default() });
-        for (stored, result) in plan.live().zip(plan.apply(&client.admin(), &producer).await.map_err(refusal)?) {
-            match result.map_err(CommandError::from) {
-                Ok(delivered) => outcomes.push((stored, Outcome::Deleted(delivered.offset))),
-                Err(error) => {
-                    let place = format!("key {} may remain in partition {}", name_of(&keys, stored), stored.partition);
-                    failures.push(CommandError::of(error.kind(), format!("{place}: {error}")));
-                }
-            }
+        written = plan.apply(&client.admin(), &producer).await.map_err(refusal)?;
+    }
+    for (stored, result) in plan.live().zip(&written) {
+        if let Ok(delivered) = result {
+            outcomes.push((stored, Outcome::Deleted(delivered.offset)));
         }
     }
+
     let printed = print(&plan, &keys, &outcomes, output);
     // A closed pipe has the exit code 0, and must not hide a failure.
-    CommandError::of_all(failures)?;
+    CommandError::check(&plan.results(&keys, &written))?;
     printed?;
     for note in &plan.notes {
         // A closed stderr must not fail the command.
@@ -139,15 +136,10 @@ fn print(
     Ok(())
 }
 
-/// Returns the key as the user has given it, with the schema of this stored form.
+/// Returns the key as the user has given it, with the type and the bytes of this stored form.
 fn name_of(keys: &[WantedKey], stored: &StoredKey) -> String {
-    let schema = stored.decoded.as_ref().map(|decoded| format!(" (schema {})", decoded.id));
-    format!("`{}`{}", keys[stored.matches[0]], schema.unwrap_or_default())
-}
-
-/// Parses a key in hexadecimal digits.
-pub fn exact_key(digits: &str) -> Result<WantedKey, InvalidInput> {
-    hex::decode(digits).map(WantedKey::Bytes)
+    let form = stored.other_form(keys).map(|form| format!(" ({form})"));
+    format!("`{}`{}", keys[stored.matches[0]], form.unwrap_or_default())
 }
 
 /// Returns the error for a search that has failed, with a hint.

@@ -1,6 +1,7 @@
 //! `ottla topic delete-records`: deletes the oldest records of a partition.
 
 use admin::topics::deletion::parse_before;
+use admin::topics::internal::InternalTopicChange;
 use admin::topics::registry_topic::SchemaLoss;
 use client::{Admin, DeleteBefore, ErrorCode, PartitionIndex, TopicPartition};
 use serde_json::json;
@@ -39,6 +40,7 @@ pub async fn run(args: &DeleteRecordsArgs, admin: &Admin, output: OutputFormat) 
         DeleteBefore::Offset(offset) => format!("all records below offset {offset}"),
         DeleteBefore::End => "all records".to_owned(),
     };
+    InternalTopicChange::DeletedRecords.refuse(&args.name).map_err(CommandError::failed)?;
     args.schemas.check(Some(SchemaLoss::DeletedRecords), &[&args.name], admin).await?;
     confirm(args.yes, &format!("delete {which} of {partition}?"), "nothing was deleted")?;
     let start = admin.delete_records(&partition, args.before).await.map_err(|error| match error.code() {

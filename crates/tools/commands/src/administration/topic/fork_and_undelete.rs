@@ -9,15 +9,17 @@ use admin::topics::copy::{
     CopySource, contents, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
 use admin::topics::deletion::{KeptTopicError, find_kept};
+use admin::topics::fork_end::{ForkEnd, ForkEndError};
 use admin::topics::registry_topic::SchemaLoss;
 use client::{
-    Admin, CopiedPartition, CopiedTopic, DeletedTopic, ErrorCode, RequestError, Timestamp, TopicCopy, TopicId,
+    Admin, Client, CopiedPartition, CopiedTopic, DeletedTopic, ErrorCode, RequestError, Timestamp, TopicCopy, TopicId,
 };
 use serde_json::{Value, json};
 
 use crate::administration::tier::status::{ENABLE, is_tiered};
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
+use crate::input::cut_choice::CutArgs;
 use crate::input::schema_loss::SchemaLossArgs;
 use crate::output::{OutputFormat, table};
 
@@ -55,9 +57,11 @@ pub struct TopicForkArgs {
     source: String,
     /// Name of the new topic
     copy: String,
-    /// End each partition before its first batch with a later record: 2026-11-21T14:00 (UTC), or @ and milliseconds
-    #[arg(long, value_name = "TIME", value_parser = datetime::parse)]
-    until: Option<i64>,
+    /// Copy the records up to this time: 2026-11-21T14:00 (UTC), -1h for an hour ago, or @ and milliseconds
+    #[arg(long, value_name = "TIME", value_parser = datetime::parse_time, allow_hyphen_values = true)]
+    until: Option<Timestamp>,
+    #[command(flatten)]
+    cut: CutArgs,
     /// Of a tiered topic, copy only the records on the disks, to a topic that is not tiered
     #[arg(long)]
     local: bool,
@@ -89,8 +93,15 @@ pub async fn undelete(args: &TopicUndeleteArgs, admin: &Admin, output: OutputFor
 }
 
 /// Forks the topic, or shows what the copy would have.
-pub async fn fork(args: &TopicForkArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let source = CopySource::Existing { name: args.source.clone(), until: args.until.map(Timestamp) };
+pub async fn fork(args: &TopicForkArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
+    let admin = &client.admin();
+    let end = match args.until {
+        Some(until) => Some(ForkEnd::find(client, &args.source, until, args.cut.cut).await?),
+        None => None,
+    };
+    warn(end.as_ref().and_then(|end| end.cut.note(&args.copy)))?;
+
+    let source = CopySource::Existing { name: args.source.clone(), end };
     warn(source.compaction_warning(admin).await)?;
     let is_off =
         args.options.config.iter().any(|(key, value)| key == ENABLE && value.trim().eq_ignore_ascii_case("false"));
@@ -126,6 +137,15 @@ pub async fn only_kept(
             CommandError::failed(format!("{error}:{all}")).with_hint(Some(how_to_choose))
         }
     })
+}
+
+impl From<ForkEndError> for CommandError {
+    fn from(error: ForkEndError) -> CommandError {
+        match error {
+            ForkEndError::NeedsChoice(error) => error.into(),
+            ForkEndError::Request(error) => error.into(),
+        }
+    }
 }
 
 fn warn(warning: Option<String>) -> io::Result<()> {
@@ -189,6 +209,7 @@ fn report(source: &CopySource, name: &str, copied: &CopiedTopic, output: OutputF
         "source": source.name(),
         "id": copied.id.map(|id| id.to_string()),
         "dry_run": copied.id.is_none(),
+        "cut": source.end().map(|end| end.cut.summary()),
         "unfinished_restore": copied.is_being_restored,
         "partitions": copied.partitions.iter().map(partition_json).collect::<Vec<_>>(),
     });

@@ -1,5 +1,6 @@
 //! `ottla topic rules`: shows the rules for topics, and the topics that break one.
 
+use admin::access::names::user_name;
 use admin::topics::rules::{self, TopicRule};
 use client::Admin;
 use serde_json::json;
@@ -26,7 +27,7 @@ pub async fn run(args: &TopicRulesArgs, admin: &Admin, output: OutputFormat) -> 
     let configs = rules::configs(admin).await?;
     let rules = TopicRule::all(&configs.iter().map(|(key, value)| (&**key, &**value)).collect());
     let rules = rules.map_err(CommandError::failed)?;
-    let violations = rules::violations(admin, &rules, args.user.as_deref().unwrap_or_default()).await?;
+    let violations = rules::violations(admin, &rules, user_name(args.user.as_deref().unwrap_or_default())).await?;
     for TopicRule { name, message, .. } in &rules {
         let check = &configs[&format!("{}{name}", rules::PREFIX)];
         output.line(&format!("rule `{name}`: {check}"), &json!({"rule": name, "check": check, "message": message}))?;

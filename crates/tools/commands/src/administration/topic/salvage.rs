@@ -6,7 +6,7 @@ mod survey;
 use client::{Admin, PartitionIndex, ProducerId, SalvagedResult};
 
 use crate::command_error::CommandError;
-use crate::input::confirmation::confirm;
+use crate::input::confirmation::confirm_explicitly;
 use crate::output::OutputFormat;
 use survey::{PartitionSurvey, Replicas};
 
@@ -32,7 +32,7 @@ pub struct TopicSalvageArgs {
     /// Show what would be lost, and give up nothing
     #[arg(long)]
     dry_run: bool,
-    /// Give the records up without confirmation; implied if stdin is not a terminal
+    /// Give the records up without confirmation; needed if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
 }
@@ -59,7 +59,7 @@ pub async fn run(args: &TopicSalvageArgs, admin: &Admin, output: OutputFormat) -
         return Ok(());
     }
     surveys.iter().try_for_each(check_decided)?;
-    confirm(args.yes, "give these records up?", "nothing was given up")?;
+    confirm_explicitly(args.yes, "give these records up?", "nothing was given up")?;
     for survey in &surveys {
         replicas.salvage(survey).await?;
         report::salvaged(survey, output)?;

@@ -2,14 +2,15 @@
 
 use std::io::{self, IsTerminal};
 
-use admin::datetime::parse_or_ago;
+use admin::datetime::parse_time;
 use admin::records::start_position::{StartPosition, read_from};
-use client::{Acknowledgement, Isolation};
+use client::{Acknowledgement, Isolation, Start, TimeRange, Timestamp};
 
 use super::decoding::{DecodingMode, DecodingPlan};
 use super::format::{RecordFormat, RecordFormatter, RecordPart};
 use super::search::{RecordSearch, SearchArgs};
 use crate::command_error::CommandError;
+use crate::input::progress_loss::ProgressLossArgs;
 use crate::output::OutputFormat;
 
 const EXAMPLES: &str = "\
@@ -76,10 +77,11 @@ pub struct ConsumeArgs {
     /// all older records. A group begins at its committed offsets if it has any, and leaves out nothing
     #[arg(long, value_name = "WHERE", default_value = "beginning", value_parser = read_from, allow_hyphen_values = true)]
     pub from: StartPosition,
-    /// End each partition before its first record that is later than TIME, such as 2026-11-21T15:00+01:00 or -30m
-    #[arg(long, value_name = "TIME", value_parser = parse_or_ago, allow_hyphen_values = true)]
+    /// Leave out the records that are later than TIME, such as 2026-11-21T15:00+01:00 or -30m. Earlier ones may follow
+    /// them, so the command still reads to the end of each partition
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     #[arg(conflicts_with_all = ["group", "queue", "follow"])]
-    pub until: Option<i64>,
+    pub until: Option<Timestamp>,
     /// Print only the present value of each key: its last record, unless that is a tombstone. The format is key-value
     #[arg(long, conflicts_with_all = ["group", "queue", "follow", "from", "until"])]
     pub latest: bool,
@@ -132,6 +134,8 @@ pub struct ConsumeArgs {
     no_decode: bool,
     #[command(flatten)]
     search: SearchArgs,
+    #[command(flatten)]
+    pub progress_loss: ProgressLossArgs,
 }
 
 /// The protocol by which a group distributes its partitions.
@@ -168,6 +172,15 @@ impl ConsumeArgs {
     /// Returns the isolation level of a reader that is not in a share group.
     pub fn isolation(&self) -> Isolation {
         if self.read_uncommitted { Isolation::ReadUncommitted } else { Isolation::ReadCommitted }
+    }
+
+    /// Returns the timestamps of the records that are wanted.
+    pub fn times(&self) -> TimeRange {
+        let since = match self.from {
+            StartPosition::At(Start::Timestamp(since)) => Some(since),
+            _ => None,
+        };
+        TimeRange { since, until: self.until }
     }
 
     /// Returns the writer of records in the format that the options select.

@@ -49,6 +49,7 @@ pub async fn run(
         ends: HashMap::new(),
         held: Vec::new(),
         admin: client.admin(),
+        client: client.clone(),
         args,
     };
     let drained = match reader.read(&mut consumer).await {
@@ -128,6 +129,7 @@ struct GroupConsumeState<'a> {
     /// The offsets behind `ends` that open transactions hold back.
     held: Vec<HeldBack>,
     admin: Admin,
+    client: Client,
     args: &'a ConsumeArgs,
 }
 
@@ -169,7 +171,7 @@ impl GroupConsumeState<'_> {
             GroupEvent::Assigned(partitions) => {
                 tokio::select! {
                     () = self.out.stop.next() => return Ok(()),
-                    held = open_transactions::wait_for_end(&self.admin, &partitions, self.args) => self.held.extend(held?),
+                    held = open_transactions::wait_for_end(&self.client, &partitions, self.args) => self.held.extend(held?),
                 }
                 let ends =
                     open_transactions::look_up(&self.admin, &partitions, OffsetSpec::Latest, self.args.isolation());

@@ -4,8 +4,10 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use admin::records::start_position::StartPosition;
-use client::{Admin, Isolation, Offset, OffsetSpec, OpenTransaction, RequestError, Start, Timestamp, TopicPartition};
+use client::{
+    Admin, Client, ConsumerConfig, Isolation, Offset, OffsetSpec, OpenTransaction, RequestError, Start, TimeRange,
+    TopicPartition,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::args::ConsumeArgs;
@@ -35,20 +37,24 @@ impl HeldBack {
 /// Waits briefly for the transactions that are open in `partitions` now, and returns what they still hold back.
 /// Transactions that begin meanwhile don't count, so that a busy producer delays nothing.
 pub async fn wait_for_end(
-    admin: &Admin,
+    client: &Client,
     partitions: &[TopicPartition],
     args: &ConsumeArgs,
-) -> Result<Vec<HeldBack>, RequestError> {
+) -> Result<Vec<HeldBack>, CommandError> {
     if args.follow || args.isolation() == Isolation::ReadUncommitted || partitions.is_empty() {
         return Ok(Vec::new());
     }
     let deadline = Instant::now() + LONGEST_WAIT;
+    let admin = &client.admin();
     let mut ends = look_up(admin, partitions, OffsetSpec::Latest, Isolation::ReadUncommitted).await?;
-    // With another start, the first record that is later than `--until` may lie before that start.
-    if let (Some(until), StartPosition::At(Start::Beginning | Start::Timestamp(_))) = (args.until, args.from) {
-        let later = OffsetSpec::At(Timestamp(until.saturating_add(1)));
-        ends.extend(look_up(admin, partitions, later, Isolation::ReadUncommitted).await?);
+    if args.until.is_some() {
+        for (partition, stable) in look_up(admin, partitions, OffsetSpec::Latest, Isolation::ReadCommitted).await? {
+            if let Some(end) = ends.get_mut(&partition) {
+                *end = end_of_wanted(client, &partition, stable..*end, args.times()).await?;
+            }
+        }
     }
+
     let mut waiting = partitions.to_vec();
     loop {
         let stable = look_up(admin, &waiting, OffsetSpec::Latest, Isolation::ReadCommitted).await?;
@@ -63,6 +69,30 @@ pub async fn wait_for_end(
         waiting = held.into_iter().map(|held| held.partition).collect();
         sleep(CHECK_INTERVAL).await;
     }
+}
+
+/// Returns the offset after the last record in `offsets` whose timestamp lies in `times`, committed or not. Returns
+/// the start of `offsets` if there is none.
+async fn end_of_wanted(
+    client: &Client,
+    partition: &TopicPartition,
+    offsets: Range<Offset>,
+    times: TimeRange,
+) -> Result<Offset, CommandError> {
+    let mut end = offsets.start;
+    if offsets.is_empty() {
+        return Ok(end);
+    }
+
+    let mut consumer = client.consumer(ConsumerConfig { until_end: true, ..ConsumerConfig::default() });
+    consumer.assign(&partition.topic, Some(&[partition.partition]), Start::Offset(offsets.start)).await?;
+    consumer.skip_outside(times);
+    while let Some(record) = consumer.next().await?
+        && record.offset < offsets.end
+    {
+        end = record.offset + 1;
+    }
+    Ok(end)
 }
 
 /// Returns the offset that `spec` means for each of the partitions that has one.

@@ -9,6 +9,7 @@ mod start;
 
 use std::time::Duration;
 
+use admin::formatting::plural;
 use client::{GroupError, PollError, ShareConfig, ShareRecord};
 use tokio::time::timeout;
 
@@ -60,16 +61,13 @@ pub async fn run(
     // A record that is released at once comes back at once, until it reaches the delivery limit and is lost. The end
     // of the command releases the held records instead.
     let holds = args.ack == AckArg::Release && !args.follow;
-    let mut handler = match &args.exec {
+    let handler = match &args.exec {
         Some(command) => RecordHandler::Run(RecordCommand::new(command, name, formatter)?),
         None => RecordHandler::Print(RecordPrinter::new(formatter, (!holds).then_some(args.ack.into()))),
     };
     let (client, registry) = connect.client_and_registry().await?;
     let topics: Vec<&str> = args.topics.iter().map(String::as_str).collect();
-    let QueueAtStart { warnings, delivery_limit } = start::check(&client.admin(), name, &topics).await?;
-    if let RecordHandler::Run(command) = &mut handler {
-        command.delivery_limit = delivery_limit;
-    }
+    let QueueAtStart { warnings, delivery_limit, drops_jobs } = start::check(&client.admin(), name, &topics).await?;
     // A signal after the join must not end the process before the member has left the group.
     let signals = StopRequests::listen()?;
     // Each record that is acquired but not handled uses up one of its deliveries.
@@ -77,7 +75,7 @@ pub async fn run(
     let mut consumer = client.share_consumer(ShareConfig { strict_limit, ..ShareConfig::new(name) });
     consumer.subscribe(&topics);
     let mut worker = QueueWorker {
-        member: QueueMember { consumer, signals },
+        member: QueueMember { consumer, signals, delivery_limit, exhausted: 0 },
         handler,
         decoding: RecordDecoding::new(args.decoding(formatter), registry),
         left: args.max.unwrap_or(u64::MAX),
@@ -89,8 +87,17 @@ pub async fn run(
         command.release_held(&mut worker.member);
     }
     // Also after an error, so that the unfinished records go to other members at once.
+    let exhausted = worker.member.exhausted;
     worker.member.close().await;
-    worked
+
+    let dropped = (drops_jobs && exhausted > 0).then(|| dropped_jobs(name, exhausted));
+    CommandError::of_all(worked.err().into_iter().chain(dropped))
+}
+
+fn dropped_jobs(queue: &str, count: u64) -> CommandError {
+    let message = format!("the queue `{queue}` has dropped {} after the last delivery", plural(count, "failed job"));
+    let hint = "a queue keeps such jobs if its config errors.deadletterqueue.topic.name names a dead-letter topic";
+    CommandError::failed(message).with_hint(Some(hint))
 }
 
 impl QueueWorker<'_> {
@@ -140,7 +147,7 @@ impl QueueWorker<'_> {
     /// Returns the next records; none if a signal comes first, or none arrives within `wait`.
     async fn take(&mut self, wait: Duration) -> Result<Vec<ShareRecord>, CommandError> {
         let most = self.left.min(if matches!(self.handler, RecordHandler::Run(_)) { 1 } else { PRINTED_AT_ONCE });
-        let QueueMember { consumer, signals } = &mut self.member;
+        let QueueMember { consumer, signals, .. } = &mut self.member;
         consumer.set_max_records(most as u32);
         let first = tokio::select! {
             biased;

@@ -4,7 +4,9 @@
 mod tests;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
+use admin::datetime::{parse_duration_or_count, parse_size};
 use admin::invalid_input::InvalidInput;
 use admin::records::json_input::fields::next_text;
 use admin::schemas::Side;
@@ -14,6 +16,7 @@ use super::encoding::EncodingArgs;
 use super::input_lines::InputLayout;
 use crate::command_error::CommandError;
 use crate::input::key_value::key_value;
+use crate::input::schema_loss::SchemaLossArgs;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -62,11 +65,11 @@ pub struct ProduceArgs {
     /// them as librdkafka does, by CRC-32), or round-robin
     #[arg(long, value_name = "NAME", default_value = "adaptive", value_parser = partitioner)]
     pub partitioner: Partitioner,
-    /// Time in ms for which a batch waits for more records
-    #[arg(long, value_name = "MS", default_value_t = 5)]
-    pub linger: u64,
-    /// Size of a full batch in bytes, before compression
-    #[arg(long, value_name = "BYTES", default_value_t = 512 << 10)]
+    /// Time for which a batch waits for more records; in ms without a unit
+    #[arg(long, value_name = "DURATION", default_value = "5ms", value_parser = linger)]
+    pub linger: Duration,
+    /// Size of a full batch, before compression
+    #[arg(long, value_name = "BYTES", default_value = "512KiB", value_parser = batch_bytes)]
     pub batch_bytes: usize,
     /// Store each record once, even if it is sent again after an error; needs --acks all
     #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
@@ -84,11 +87,27 @@ pub struct ProduceArgs {
     /// Continue after lines that cannot be delivered, and list them on stderr
     #[arg(long)]
     pub keep_going: bool,
-    /// Time in seconds for which to retry a line, while a broker is not available or its disk is full
-    #[arg(long, value_name = "SECONDS", default_value_t = 120, value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    pub delivery_timeout: u64,
+    /// Time for which to retry a line, while a broker is not available or its disk is full; in seconds without a unit
+    #[arg(long, value_name = "DURATION", default_value = "2m", value_parser = delivery_timeout)]
+    pub delivery_timeout: Duration,
+    /// With --input json: the unit of timestamps that are numbers [default: ms, unless the number looks like seconds]
+    #[arg(long, value_enum, value_name = "UNIT")]
+    pub timestamp_unit: Option<TimestampUnit>,
     #[command(flatten)]
     pub encoding: EncodingArgs,
+    #[command(flatten)]
+    pub schemas: SchemaLossArgs,
+}
+
+/// The unit of the numeric timestamps in the input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum TimestampUnit {
+    /// Seconds since 1970
+    #[value(name = "s")]
+    Seconds,
+    /// Milliseconds since 1970
+    #[value(name = "ms")]
+    Milliseconds,
 }
 
 /// The form of the input of `ottla produce`.
@@ -108,6 +127,9 @@ impl ProduceArgs {
     pub fn layout(&self) -> Result<InputLayout, CommandError> {
         match self.input {
             InputForm::Text if self.keep_partitions => Err(CommandError::usage("--keep-partitions needs --input json")),
+            InputForm::Text if self.timestamp_unit.is_some() => {
+                Err(CommandError::usage("--timestamp-unit needs --input json"))
+            }
             InputForm::Text if self.encoding.encodes(Side::Key) && !self.has_keys() => {
                 Err(CommandError::usage("--key-subject needs keys: add -K, or --input json"))
             }
@@ -152,6 +174,23 @@ impl ProduceArgs {
 fn leading_json_len(line: &[u8]) -> Option<usize> {
     let mut text = line.utf8_chunks().next()?.valid();
     text.trim_start().starts_with(['{', '[', '"']).then(|| next_text(&mut text))?.map(str::len)
+}
+
+fn linger(text: &str) -> Result<Duration, InvalidInput> {
+    parse_duration_or_count(text, Duration::from_millis(1))
+}
+
+fn batch_bytes(text: &str) -> Result<usize, InvalidInput> {
+    usize::try_from(parse_size(text)?).map_err(InvalidInput::new)
+}
+
+fn delivery_timeout(text: &str) -> Result<Duration, InvalidInput> {
+    let timeout = parse_duration_or_count(text, Duration::from_secs(1))?;
+    if (Duration::from_secs(1)..=Duration::from_hours(24)).contains(&timeout) {
+        Ok(timeout)
+    } else {
+        Err(InvalidInput::new("a time from 1s to 1d is expected"))
+    }
 }
 
 fn codec(text: &str) -> Result<Compression, InvalidInput> {

@@ -1,12 +1,14 @@
 //! The records of `ottla produce --input json`, with the partitions to which they go.
 
+use admin::datetime::is_recent_as_seconds;
+use admin::formatting::time;
 use admin::records::json_input::fields::JsonFields;
 use admin::records::json_input::record::{JsonRecord, only_bytes, take_json};
 use admin::records::json_input::splitter::JsonText;
 use admin::schemas::Side;
-use client::{Admin, PartitionIndex, SendError};
+use client::{Admin, PartitionIndex, SendError, Timestamp};
 
-use super::args::ProduceArgs;
+use super::args::{ProduceArgs, TimestampUnit};
 use super::encoding::{RecordEncoders, encode_json};
 use crate::command_error::{CommandError, CommandFailureKind};
 
@@ -38,6 +40,10 @@ impl<'a> JsonRecordReader<'a> {
     /// Returns the record in `text`. Its partition is `None` if the partitioner chooses one.
     pub fn read(&self, text: &JsonText, encoders: &RecordEncoders) -> Result<JsonRecord, CommandError> {
         let mut record = encoded_record(JsonFields::parse(text).map_err(CommandError::failed)?, encoders)?;
+        if let Some(timestamp) = record.numeric_timestamp_mut() {
+            *timestamp = in_milliseconds(timestamp.0, self.args.timestamp_unit)?;
+        }
+
         match (self.partition_count, record.partition) {
             (None, _) => record.partition = self.args.partition.map(PartitionIndex),
             (Some(_), None) => return Err(CommandError::failed("--keep-partitions needs the field `partition`")),
@@ -48,6 +54,20 @@ impl<'a> JsonRecordReader<'a> {
             (Some(_), Some(_)) => {}
         }
         Ok(record)
+    }
+}
+
+/// Returns the timestamp that `number` is in `unit`. Without a unit, refuses a number that looks like seconds, because
+/// retention would delete its record at once.
+fn in_milliseconds(number: i64, unit: Option<TimestampUnit>) -> Result<Timestamp, CommandError> {
+    match unit {
+        Some(TimestampUnit::Seconds) if number > 0 => Ok(Timestamp(number.saturating_mul(1_000))),
+        None if is_recent_as_seconds(number) => Err(CommandError::failed(format!(
+            "the timestamp {number} is {} as milliseconds, and {} as seconds; choose with --timestamp-unit s or ms",
+            time(Timestamp(number)),
+            time(Timestamp(number * 1_000))
+        ))),
+        _ => Ok(Timestamp(number)),
     }
 }
 

@@ -144,7 +144,14 @@ impl Action for RemoveQuota {
 impl ChangedQuota {
     /// Returns the quota that the form names, after the cluster has confirmed that it would accept `limit`.
     async fn checked(call: &Call, limit: Option<f64>) -> Result<ChangedQuota, Problem> {
-        let (admin, owner, quota) = (call.admin(), owner(call)?, call.required(&QUOTA));
+        let admin = call.admin();
+        let quota = call.required(&QUOTA);
+        let typed = owner(call)?;
+        let owner = match limit {
+            Some(_) => quotas::meant(&typed),
+            None => quotas::meant_for_removal(&typed, &within(PART_DEADLINE, admin.list_quotas()).await?),
+        };
+
         within(PART_DEADLINE, admin.validate_quotas(&owner, &[(quota, limit)])).await?;
         let present_limit = within(PART_DEADLINE, present_limit(&admin, &owner, quota)).await?;
         Ok(ChangedQuota { clients: quotas::describe(&owner), quota: quota.to_owned(), present_limit, owner })
@@ -181,7 +188,7 @@ fn owner(call: &Call) -> Result<QuotaOwner, Problem> {
     let (user, client_id, ip) = (fields::name(call, &USER)?, fields::name(call, &CLIENT_ID)?, call.text(&IP));
     let has_name = user.is_some() || client_id.is_some();
     let ip = match (call.required(&QUOTA) == "connection_creation_rate", ip) {
-        (true, Some(DEFAULT)) if !has_name => Some(DEFAULT.to_owned()),
+        (true, Some(DEFAULT | quotas::KAFKA_DEFAULT)) if !has_name => Some(DEFAULT.to_owned()),
         // The cluster lists an address in this form.
         (true, Some(ip)) if !has_name && let Ok(ip) = ip.parse::<IpAddr>() => Some(ip.to_canonical().to_string()),
         (true, _) => {

@@ -45,7 +45,7 @@ impl Action for AddUser {
     const PARAMS: &'static [Param] = &[NEW_USER, PASSWORD];
 
     async fn plan(call: &Call) -> Result<AddUser, Problem> {
-        let name = checked_name(call)?;
+        let name = admin::access::names::user_name(checked_name(call)?);
         if find(call, name).await?.is_some() {
             let exists = Problem::invalid(&NEW_USER, "This user exists already.").advice("Set a new password instead.");
             return Err(Problem { status: 409, ..exists });

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use admin::clients::user_name;
+use admin::access::names::user_name;
 use client::BrokerId;
 use maud::{Html, html};
 use schemars::JsonSchema;

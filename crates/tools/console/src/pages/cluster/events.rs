@@ -55,7 +55,7 @@ impl View for EventsView {
 
     async fn load(call: &Call) -> Result<EventsView, Problem> {
         let moment = |param: &Param| {
-            let parsed = call.text(param).map(|text| events::parse_moment(text, call.now()));
+            let parsed = call.text(param).map(admin::datetime::parse_time);
             parsed.transpose().map_err(|error| Problem::invalid(param, error.to_string()))
         };
         let topic = call.text(&TOPIC).map(str::to_owned);

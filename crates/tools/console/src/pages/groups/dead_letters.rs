@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use admin::dead_letters::{LetterId, Redrive, TOPIC_KEY, topic_warning};
+use admin::dead_letters::{ENABLE_KEY, LetterId, Redrive, TOPIC_KEY, topic_warning};
 use admin::escape::{KeptControlChars, escaped};
 use client::{ConsumerRecord, Offset, Operation, PartitionIndex, RecordFilter, ResourceType};
 use maud::{Html, html};
@@ -18,8 +18,6 @@ use crate::web::{Call, PART_DEADLINE, Part, Problem, sentence, within};
 
 /// The config of a group that gives dead letters a copy of their record.
 pub const COPY_KEY: &str = "errors.deadletterqueue.copy.record.enable";
-/// The config of a topic that allows dead letters.
-const ENABLE_KEY: &str = "errors.deadletterqueue.group.enable";
 const GROUP_HEADER: &str = "__dlq.errors.group";
 /// The number of bytes of a value or a header that the page shows.
 const EXCERPT_BYTES: usize = 120;

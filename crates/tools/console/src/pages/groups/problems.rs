@@ -25,6 +25,9 @@ impl From<GroupChangeError> for Problem {
             GroupChangeError::OtherType { group, type_name } => {
                 Problem::new(409, format!("Group `{group}` is a {type_name} group, which doesn't allow this change."))
             }
+            GroupChangeError::TimeAsOffset(..) => {
+                Problem::new(400, sentence(&error.to_string())).advice("Choose a time as the target, or the end.")
+            }
             GroupChangeError::NoLeader(_) => Problem::new(503, sentence(&error.to_string()))
                 .advice("Start the nodes that have its replicas, or name only the other partitions, as in orders:0,3."),
             GroupChangeError::NothingToShift(partition) => {

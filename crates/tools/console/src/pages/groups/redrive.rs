@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use admin::dead_letters::{HandledLetter, LetterId, Redrive, RedriveDecision, RedriveError};
+use admin::dead_letters::{LetterId, Redrive, RedriveError, RedriveTally};
 use admin::formatting::plural;
 use client::{Offset, Operation, PartitionIndex, TransactionError};
 use maud::{Html, html};
@@ -43,6 +43,8 @@ pub struct SendBack {
     jobs: BTreeMap<String, u64>,
     /// The number of letters whose job or partition is gone.
     gone: u64,
+    /// The warning about letters that can't prove their jobs; null without such letters.
+    warning: Option<String>,
     /// True if the plan has not counted all letters.
     may_have_more: bool,
     /// The offsets of the dead-letter topic that the plan covers, by partition.
@@ -69,7 +71,12 @@ impl Action for SendBack {
             }
             plan.unread = redrive.unread().collect();
             let letters = redrive.topic().to_owned();
-            plan.run(redrive, letter, COUNT_TIME).await.map(|()| letters)
+            let mut tally = RedriveTally::default();
+            plan.may_have_more = !run(redrive, letter, COUNT_TIME, &mut tally).await?;
+            plan.warning = tally.unchecked_warning().map(|warning| sentence(&warning));
+            plan.gone = tally.gone;
+            plan.jobs = tally.sent;
+            Ok::<_, RedriveError>(letters)
         };
         let letters = within(PLAN_DEADLINE, count).await.map_err(|problem| match problem.status {
             504 => problem.advice("Nothing was sent. Try again."),
@@ -112,47 +119,47 @@ impl Action for SendBack {
                 p { "No job waits to be sent back." }
             }
             @if self.gone > 0 { (ui::callout(Tone::Warning, gone, None)) }
+            @if let Some(warning) = &self.warning { (ui::callout(Tone::Warning, warning, None)) }
             (ui::note("A job keeps its partition, key, value and headers. Other groups of the topic get it too."))
         }
     }
 
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
-        let (queue, mut done) = (call.required(&GROUP), SendBack::default());
+        let queue = call.required(&GROUP);
         let mut redrive = Redrive::start(call.client(), queue, call.text(&FROM_TOPIC)).await?;
         redrive.end_at(&self.unread.iter().map(|(partition, offsets)| (*partition, offsets.end)).collect());
-        let ended = done.run(redrive, letter(call)?, Duration::MAX).await;
-        let mut message = format!("Sent {} back.", plural(done.jobs.values().sum(), "letter"));
-        if done.gone > 0 {
-            message += &format!(" Left out {} whose job or partition is gone.", plural(done.gone, "letter"));
-        }
+        let mut tally = RedriveTally::default();
+        let ended = run(redrive, letter(call)?, Duration::MAX, &mut tally).await;
+
+        let message = format!("Sent {} back.", plural(tally.sent_total(), "letter"));
         ended.map_err(|error| Problem::from(error).advice(format!("{message} A repetition sends no job twice.")))?;
+        Problem::check(&tally.results()).map_err(|problem| problem.advice(message.clone()))?;
         Ok(Done { message, next: links::queue(queue) })
     }
 }
 
-impl SendBack {
-    /// Counts the letters that `redrive` handles within about `time`: the `only` one, or all.
-    async fn run(&mut self, mut redrive: Redrive, only: Option<LetterId>, time: Duration) -> Result<(), RedriveError> {
-        if let Some(letter) = only {
-            return redrive.only(letter).await.map(|letter| self.add(letter));
-        }
-        let began = Instant::now();
-        while !self.may_have_more
-            && let Some(letters) = redrive.next_round().await?
-        {
-            letters.into_iter().for_each(|letter| self.add(letter));
-            self.may_have_more = began.elapsed() > time;
-            tokio::task::yield_now().await;
-        }
-        Ok(())
+/// Counts the letters that `redrive` handles within about `time`: the `only` one, or all. Returns whether it has come
+/// to the end.
+async fn run(
+    mut redrive: Redrive,
+    only: Option<LetterId>,
+    time: Duration,
+    tally: &mut RedriveTally,
+) -> Result<bool, RedriveError> {
+    if let Some(letter) = only {
+        tally.add(redrive.only(letter).await?);
+        return Ok(true);
     }
 
-    fn add(&mut self, letter: HandledLetter) {
-        match letter.fate {
-            RedriveDecision::Sent => *self.jobs.entry(letter.source.topic).or_default() += 1,
-            RedriveDecision::Skipped | RedriveDecision::JobGone | RedriveDecision::PartitionGone => self.gone += 1,
+    let began = Instant::now();
+    while let Some(letters) = redrive.next_round().await? {
+        tally.extend(letters);
+        if began.elapsed() > time {
+            return Ok(false);
         }
+        tokio::task::yield_now().await;
     }
+    Ok(true)
 }
 
 fn letter(call: &Call) -> Result<Option<LetterId>, Problem> {

@@ -332,7 +332,7 @@ fn target(to: &str, value: Option<&str>, now_ms: i64) -> Result<OffsetResetTarge
         "earliest" | "latest" if value.is_some() => Err(InvalidInput::new("this target takes no value")),
         "earliest" => Ok(OffsetResetTarget::Earliest),
         "latest" => Ok(OffsetResetTarget::Latest),
-        "time" => Ok(OffsetResetTarget::Time(Timestamp(datetime::parse_or_ago(text)?))),
+        "time" => Ok(OffsetResetTarget::Time(datetime::parse_time(text)?)),
         "duration" => Ok(OffsetResetTarget::Time(Timestamp(datetime::before(now_ms, datetime::parse_duration(text)?)))),
         "offset" => number
             .filter(|offset| *offset >= 0)

@@ -33,7 +33,7 @@ const KEY: Param = Param::new(
     "key",
     "Key",
     ParamKind::Text,
-    "The whole key. For a key with a schema: its JSON, which is found under any schema id.",
+    "The whole key as it is shown: text, a number, a UUID, or JSON in any layout and under any schema id.",
 )
 .required();
 const ENCODING: Param = Param::new(
@@ -84,13 +84,11 @@ impl Action for DeleteKey {
     async fn plan(call: &Call) -> Result<DeleteKey, Problem> {
         let (topic, text) = (call.required(&TOPIC), call.required(&KEY));
         let key = match call.required(&ENCODING) {
-            "hex" => WantedKey::Bytes(hex::decode(text).map_err(|why| invalid(&KEY, &why))?),
+            "hex" => WantedKey::from_hex(text).map_err(|why| invalid(&KEY, &why))?,
             _ => WantedKey::Text(text.as_bytes().to_vec()),
         };
         let deletion = search(call, topic, &key).await?;
-        if !deletion.missing.is_empty() {
-            return Err(Problem::not_found(format!("No partition of topic `{topic}` has this key.")));
-        }
+        Problem::check(&deletion.missing_keys())?;
         let place = |stored: &StoredKey| KeyPlace {
             partition: stored.partition.0,
             offset: stored.offset.0,
@@ -118,7 +116,11 @@ impl Action for DeleteKey {
             vec![
                 html! { (partition) },
                 ui::link(&format!("offset {offset}"), links::record(&self.topic, partition, offset)),
-                html! { div.record-line { (key) } (shown_schema::note(stored.decoded.as_ref())) },
+                html! {
+                    div.record-line { (key) }
+                    (shown_schema::note(stored.decoded.as_ref()))
+                    @if stored.decoded.is_none() && stored.bytes != self.key.bytes() { (stored.plain_type()) }
+                },
                 html! { @if stored.is_deleted { "Has a tombstone" } @else { "Gets a tombstone" } },
             ]
         };

@@ -5,7 +5,7 @@ use admin::records::expression::{Expression, ExpressionFailures};
 use admin::records::hex;
 use admin::records::start_position::{StartPosition, read_from};
 use admin::records::undecodable::Undecodable;
-use client::{Isolation, JsonField, Offset, PartitionIndex, RecordFilter, Start, Timestamp};
+use client::{Isolation, JsonField, Offset, PartitionIndex, RecordFilter, Start};
 
 use crate::records::{Decoding, RangeEnd, ReadOrder, RecordQuery};
 use crate::web::{Call, Command, Param, ParamKind, Problem, Url};
@@ -109,8 +109,8 @@ fn until(call: &Call) -> Result<Option<RangeEnd>, Problem> {
     if let Some(last) = text.parse().ok().filter(|last| *last >= 0) {
         return Ok(Some(RangeEnd::Offset(Offset(last))));
     }
-    let time = datetime::parse_or_ago(text).map_err(|why| invalid(&UNTIL, &why))?;
-    Ok(Some(RangeEnd::Time(Timestamp(time))))
+    let time = datetime::parse_time(text).map_err(|why| invalid(&UNTIL, &why))?;
+    Ok(Some(RangeEnd::Time(time)))
 }
 
 /// Returns the query of a stream, which begins with the next new record unless the request says otherwise.

@@ -265,7 +265,7 @@ impl ProduceRecord {
                 let count = plural(count as u64, "partition");
                 return Err(Problem::invalid(partition_param, format!("Topic `{name}` has {count}, numbered from 0.")));
             }
-            self.warning = check_writable(call, &topic, self.content.record.value.is_none()).await?;
+            self.warning = check_writable(call, &topic).await?;
             self.id = topic.id.to_string();
             let key = self.content.record.key.as_deref().filter(|_| count > 0);
             self.partition = self.partition.or(key.map(|key| partition_of(key, count as i32).0));

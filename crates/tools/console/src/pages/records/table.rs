@@ -28,6 +28,8 @@ pub struct KeyTable {
     records: Vec<RecordJson>,
     /// The cursor that continues behind these keys; null after the last key.
     cursor: Option<String>,
+    /// The warning on keys that lie in several partitions, and whose values may be outdated; null without such keys.
+    warning: Option<String>,
     #[serde(skip)]
     rows: Option<Html>,
 }
@@ -44,12 +46,13 @@ impl View for KeyTable {
             None => call.text(&FROM_KEY).unwrap_or_default().into(),
         };
         let columns = Columns::of(call)?;
-        let TablePage { records, next } = read_table(call, call.required(&TOPIC), from, KEYS_PER_PAGE).await?;
+        let TablePage { records, next, warning } = read_table(call, call.required(&TOPIC), from, KEYS_PER_PAGE).await?;
         let (for_page, for_json) = records.split_at(if call.is_page() { records.len() } else { 0 });
         let rows = html! { (rows::heading(&columns)) div.records-rows { (rows::rows(for_page, &columns)) } };
         Ok(KeyTable {
             records: for_json.iter().map(RecordJson::whole).collect(),
             cursor: next.map(|key| hex::literal(&key)),
+            warning: warning.map(|warning| crate::web::sentence(&warning)),
             rows: (!for_page.is_empty()).then_some(rows),
         })
     }
@@ -58,6 +61,7 @@ impl View for KeyTable {
         let topic = call.required(&TOPIC);
         let body = html! {
             div.record-search { (ui::filters(call, &[FROM_KEY, COLUMNS], "Show")) }
+            @if let Some(warning) = &self.warning { (ui::callout(ui::Tone::Warning, ui::prose(warning), None)) }
             @if let Some(rows) = &self.rows {
                 section.records aria-label="Present values" { (rows) }
             } @else {

@@ -1,6 +1,7 @@
 //! Finds the topic that a page or an action is about.
 
 use admin::topics::deletion::{KeptTopicError, find_kept};
+use admin::topics::internal::InternalTopicChange;
 use client::{Admin, DeletedTopic, ErrorCode, Operation, ResourceType, Topic, TopicConfig, TopicId};
 
 use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Problem, Url, sentence, within};
@@ -63,10 +64,8 @@ pub async fn previewed_topic(call: &Call) -> Result<Topic, Problem> {
 }
 
 /// Refuses a topic in which the brokers keep their state, and whose partitions they find by their number.
-pub fn refuse_internal(topic: &Topic) -> Result<(), Problem> {
-    let message =
-        format!("The brokers keep groups or transactions in `{}`, so the console doesn't do this.", topic.name);
-    if topic.is_internal { Err(Problem::new(400, message)) } else { Ok(()) }
+pub fn refuse_internal(topic: &Topic, change: InternalTopicChange) -> Result<(), Problem> {
+    change.refuse(&topic.name).map_err(|error| Problem::new(400, sentence(&error.to_string())))
 }
 
 /// Returns the id of the topic in [`TOPIC`] as a value for a form; no value if there is no such topic.

@@ -67,12 +67,17 @@ impl BatchSearch<'_> {
         if !batch.crc_ok() {
             return Err(Damage::Checksum);
         }
+        let time = (batch.header().record_count > 0).then_some(batch.header().max_timestamp);
+        let mut found =
+            BatchMatches { records: VecDeque::new(), failed: Vec::new(), len: bytes.len(), time, stopped_at: None };
+        if self.filter.times().rules_out(batch.header()) {
+            return Ok(found);
+        }
+
         let limits =
             DecompressionLimits { max_decompressed_bytes: BATCH_BYTES_MAX, ..DecompressionLimits::any_ratio() };
         let records = batch.records(&limits, scratch)?;
-        let time = (batch.header().record_count > 0).then_some(batch.header().max_timestamp);
-        let len = record::HEADER_LEN + records.rest().len();
-        let mut found = BatchMatches { records: VecDeque::new(), failed: Vec::new(), len, time, stopped_at: None };
+        found.len = record::HEADER_LEN + records.rest().len();
         let reads_json = self.filter.reads_decoded_key() || self.filter.reads_decoded_value();
         // Only that search can stop within a batch.
         let may_be_slow = self.filter.has_predicate() && self.filter.may_match_within(records.rest());

@@ -18,6 +18,7 @@ fn null_empty_and_binary_stay_apart() {
         value: None,
         headers: vec![(b"h".into(), None), (b"h".into(), Some(Vec::new())), (vec![0xff], Some(vec![0, 0xfe]))],
         timestamp: Some(Timestamp::NONE),
+        has_numeric_timestamp: true,
     };
     assert_eq!(read(json), Ok(expected));
 }

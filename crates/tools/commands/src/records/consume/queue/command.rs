@@ -33,8 +33,6 @@ pub struct RecordCommand<'a> {
     script: &'a str,
     queue: &'a str,
     formatter: &'a RecordFormatter,
-    /// The number of deliveries after which the group gives a record up, as it was at the start of the worker.
-    pub delivery_limit: Option<i64>,
     streak: FailureStreak,
     /// The failed records that are not released yet.
     held: Vec<FinishedRun>,
@@ -61,7 +59,7 @@ impl<'a> RecordCommand<'a> {
             return Err(CommandError::usage(format!("the command of --exec is invalid: {}", reason.trim())));
         }
         let (streak, renew_at) = (FailureStreak::default(), Instant::now());
-        Ok(RecordCommand { script, queue, formatter, delivery_limit: None, streak, held: Vec::new(), renew_at })
+        Ok(RecordCommand { script, queue, formatter, streak, held: Vec::new(), renew_at })
     }
 
     /// Runs the command for one record, and commits the acknowledgement that its exit status means. The release of
@@ -105,7 +103,7 @@ impl<'a> RecordCommand<'a> {
 
     /// Holds a failed record, unless that was its last delivery.
     fn hold(&mut self, run: FinishedRun, member: &mut QueueMember) {
-        if self.is_last(&run.delivery) {
+        if member.is_last(&run.delivery) {
             self.acknowledge(&run, member);
         } else {
             self.held.push(run);
@@ -119,18 +117,14 @@ impl<'a> RecordCommand<'a> {
         }
     }
 
-    fn is_last(&self, delivery: &ShareRecord) -> bool {
-        self.delivery_limit == Some(i64::from(delivery.delivery_count))
-    }
-
     /// Queues the acknowledgement that the exit status means, with a warning unless it accepts the record.
     fn acknowledge(&self, FinishedRun { delivery, status }: &FinishedRun, member: &mut QueueMember) {
         let acknowledgement = acknowledgement_for(*status);
-        member.consumer.acknowledge(delivery, acknowledgement);
+        member.acknowledge(delivery, acknowledgement);
         let verb = match acknowledgement {
             Acknowledgement::Accept => return,
             Acknowledgement::Reject => "rejected",
-            _ if self.is_last(delivery) => "gave up",
+            _ if member.is_last(delivery) => "gave up",
             _ => "released",
         };
         let (record, count) = (&delivery.record, delivery.delivery_count);
@@ -206,6 +200,7 @@ impl<'a> RecordCommand<'a> {
             if let Some(signal) = member.signals.repeated {
                 // Fails if the command has just exited.
                 let _ = kill_process_group(group, Signal::KILL);
+                member.note_release(delivery);
                 return Err(killed_by(signal));
             }
             if member.signals.is_stopping && !std::mem::replace(&mut has_warned, true) {

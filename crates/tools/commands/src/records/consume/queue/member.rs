@@ -17,6 +17,10 @@ pub struct QueueMember {
     pub consumer: ShareConsumer,
     /// The signals so far.
     pub signals: StopRequests,
+    /// The number of deliveries after which the group gives a record up, as it was at the start of the worker.
+    pub delivery_limit: Option<i64>,
+    /// The number of records that this member has released in their last delivery.
+    pub exhausted: u64,
 }
 
 /// A receiver of Ctrl-C and SIGTERM that remembers them, so that it doesn't matter which wait has caught one.
@@ -43,6 +47,26 @@ impl StopRequests {
 }
 
 impl QueueMember {
+    /// Queues an acknowledgement for the next commit.
+    pub fn acknowledge(&mut self, delivery: &ShareRecord, acknowledgement: Acknowledgement) {
+        self.consumer.acknowledge(delivery, acknowledgement);
+        if acknowledgement == Acknowledgement::Release {
+            self.note_release(delivery);
+        }
+    }
+
+    /// Notes that a record goes back to the queue, now or when the member closes.
+    pub fn note_release(&mut self, delivery: &ShareRecord) {
+        if self.is_last(delivery) {
+            self.exhausted += 1;
+        }
+    }
+
+    /// Returns whether the group gives the record up unless this delivery succeeds.
+    pub fn is_last(&self, delivery: &ShareRecord) -> bool {
+        self.delivery_limit.is_some_and(|limit| i64::from(delivery.delivery_count) >= limit)
+    }
+
     /// Waits until the acknowledgements are stored, or a signal comes. A failure is only a warning, because the records
     /// stay in the queue.
     pub async fn commit(&mut self) {

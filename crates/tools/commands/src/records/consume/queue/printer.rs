@@ -53,9 +53,10 @@ impl RecordPrinter<'_> {
             let is_open = check_stdout_is_open();
             let delivered = progress.delivered();
             let arrived = line_ends.partition_point(|&end| end <= delivered).max(done);
-            if let Some(acknowledgement) = self.acknowledgement {
-                for record in &records[done..arrived] {
-                    member.consumer.acknowledge(record, acknowledgement);
+            for record in &records[done..arrived] {
+                match self.acknowledgement {
+                    Some(acknowledgement) => member.acknowledge(record, acknowledgement),
+                    None => member.note_release(record),
                 }
             }
             done = arrived;

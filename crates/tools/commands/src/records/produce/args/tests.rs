@@ -57,7 +57,7 @@ fn compressions_and_acks_have_their_names() {
 #[test]
 fn options_for_batches_are_read() {
     let made = args(&["--linger", "20", "--batch-bytes", "1000", "--idempotent", "false"]);
-    assert_eq!((made.linger, made.batch_bytes, made.idempotent), (20, 1_000, false));
+    assert_eq!((made.linger, made.batch_bytes, made.idempotent), (std::time::Duration::from_millis(20), 1_000, false));
     assert!(matches!(args(&[]).partitioner, Partitioner::Adaptive(_)) && args(&[]).idempotent);
     assert!(matches!(args(&["--partitioner", "round-robin"]).partitioner, Partitioner::RoundRobin));
     assert!(partitioner("random").is_err());

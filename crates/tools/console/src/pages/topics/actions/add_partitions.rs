@@ -2,6 +2,7 @@
 
 use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
+use admin::topics::internal::InternalTopicChange;
 use client::ErrorCode;
 use maud::{Html, html};
 use schemars::JsonSchema;
@@ -48,7 +49,7 @@ impl Action for AddPartitions {
 
     async fn plan(call: &Call) -> Result<AddPartitions, Problem> {
         let (admin, topic) = (call.admin(), lookup::previewed_topic(call).await?);
-        lookup::refuse_internal(&topic)?;
+        lookup::refuse_internal(&topic, InternalTopicChange::MorePartitions)?;
         let (before, partitions) = (topic.partitions.len() as u64, call.number::<i32>(&PARTITIONS)?.unwrap_or(0));
         let Some(after) = u64::try_from(partitions).ok().filter(|after| *after > before) else {
             let message = format!("The topic has {} already. Choose a larger number.", plural(before, "partition"));

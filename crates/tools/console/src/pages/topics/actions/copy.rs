@@ -1,12 +1,16 @@
 //! The actions that create a topic with the records of another one: fork and undelete.
 
+use std::time::Duration;
+
 use admin::datetime;
 use admin::formatting::time;
+use admin::time_cut::CutSummary;
 use admin::topics::copy::{
     CopySource, is_unanswered, replicas_warning, restore_warning, retention_warning, share_group_warning,
 };
+use admin::topics::fork_end::{ForkEnd, ForkEndError};
 use admin::topics::registry_topic::SchemaLoss;
-use client::{CopiedPartition, ErrorCode, RequestError, Timestamp, TopicCopy};
+use client::{Client, CopiedPartition, CutChoice, ErrorCode, RequestError, Timestamp, TopicCopy};
 use maud::{Html, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -18,6 +22,7 @@ use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
 use crate::pages::topics::lookup::{self, ID, TOPIC};
 use crate::pages::topics::reports::length;
+use crate::records;
 use crate::route::{Action, Done};
 use crate::ui::{self, Column, Section, Tone};
 use crate::web::{Call, Command, Param, ParamKind, Problem, sentence};
@@ -33,14 +38,23 @@ const UNTIL: Param = Param::new(
     "until",
     "Until",
     ParamKind::Text,
-    "Each partition ends before its first batch with a later record. A time, or @ and milliseconds since 1970.",
+    "The copy has the records up to this time. A time, -1h for an hour ago, or @ and milliseconds since 1970.",
 )
 .taking_time()
 .example("2026-11-21T14:00");
+const CUT: Param = Param::new(
+    "cut",
+    "If timestamps are out of order",
+    ParamKind::Choice(&[("ask", "Show the numbers"), ("early", "Cut early"), ("late", "Cut late")]),
+    "An early cut ends each partition before its first later record, and a late one behind its last earlier record.",
+)
+.default("ask");
 const SETTINGS: Param =
     Param::new("settings", "Settings", ParamKind::Lines, "Settings that differ from the source's, each as KEY=VALUE.")
         .example("retention.ms=-1");
 
+/// The longest search for the end of a fork. With the fork itself it must fit into the time for a response.
+const SEARCH_TIME: Duration = Duration::from_secs(20);
 /// The largest number of partitions that a preview shows.
 const SHOWN_PARTITIONS_MAX: usize = 12;
 
@@ -65,6 +79,8 @@ struct TopicCopyPlan {
     new_name: String,
     /// The time at which a fork ends; null for all records.
     until_ms: Option<i64>,
+    /// The records in which a fork differs from that time; null for all records.
+    cut: Option<CutSummary>,
     /// The settings in which the new topic differs from the source.
     settings: Settings,
     /// The partitions of the new topic.
@@ -96,17 +112,21 @@ impl Action for ForkTopic {
     const SUMMARY: &'static str =
         "Makes an independent copy of a topic that shares its files. The copy has no offsets of groups.";
     const SECTION: Section = Section::Topics;
-    const PARAMS: &'static [Param] = &[TOPIC, ID, FORK_NAME, UNTIL, SETTINGS, LOSE_SCHEMAS];
+    const PARAMS: &'static [Param] = &[TOPIC, ID, FORK_NAME, UNTIL, CUT, SETTINGS, LOSE_SCHEMAS];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
         Ok(lookup::prefilled_id(call).await)
     }
 
     async fn plan(call: &Call) -> Result<ForkTopic, Problem> {
-        let until = call.text(&UNTIL).map(|text| datetime::parse(text.trim())).transpose();
-        let until = until.map_err(|error| Problem::invalid(&UNTIL, sentence(&error.to_string())))?.map(Timestamp);
+        let until = call.text(&UNTIL).map(datetime::parse_time).transpose();
+        let until = until.map_err(|error| Problem::invalid(&UNTIL, sentence(&error.to_string())))?;
         let topic = lookup::previewed_topic(call).await?;
-        let source = CopySource::Existing { name: topic.name, until };
+        let end = match until {
+            Some(until) => Some(find_end(call, &topic.name, until).await?),
+            None => None,
+        };
+        let source = CopySource::Existing { name: topic.name, end };
         TopicCopyPlan::of(call, source, topic.id.to_string(), lookup::name(call, &FORK_NAME)?).await.map(ForkTopic)
     }
 
@@ -118,6 +138,8 @@ impl Action for ForkTopic {
         let TopicCopyPlan { topic, new_name, until_ms, settings, .. } = &self.0;
         let command = schema_loss::command(call, &["topic", "fork"]).arg(topic).arg(new_name);
         let command = command.option_some("--until", until_ms.map(|ms| format!("@{ms}")));
+        let command =
+            command.option_some("--cut", self.0.source.end().and_then(|end| end.cut.choice).map(CutChoice::name));
         settings_field::with_options(command, "--config", settings)
     }
 
@@ -185,7 +207,8 @@ impl TopicCopyPlan {
             CopySource::Deleted(_) => share_group_warning(&admin, new_name, &preview).await,
             CopySource::Existing { .. } => source.compaction_warning(&admin).await,
         };
-        let others = [restore_warning(new_name, &preview), replicas_warning(new_name, &preview), of_source];
+        let of_cut = source.end().and_then(|end| end.cut.note(new_name));
+        let others = [restore_warning(new_name, &preview), replicas_warning(new_name, &preview), of_source, of_cut];
         let mut warnings: Vec<_> =
             expiry.into_iter().chain(others.iter().flatten().map(|warning| TopicFinding::warning(warning))).collect();
         warnings.extend(source.aborted_transactions(&preview).map(|text| TopicFinding::new(Tone::Neutral, &text)));
@@ -200,7 +223,8 @@ impl TopicCopyPlan {
             topic: source.name().to_owned(),
             id,
             new_name: new_name.to_owned(),
-            until_ms: if let CopySource::Existing { until, .. } = &source { until.map(|until| until.0) } else { None },
+            until_ms: source.end().map(|end| end.until.0),
+            cut: source.end().map(|end| end.cut.summary()),
             settings,
             partitions: preview.partitions.iter().map(partition).collect(),
             warnings,
@@ -248,6 +272,24 @@ impl TopicCopyPlan {
         let message = said.iter().flatten().map(|text| sentence(text)).collect::<Vec<_>>().join(" ");
         Ok(Done { message, next: links::topic(&self.new_name) })
     }
+}
+
+/// Finds the end of a fork of `topic` at `until`, on a thread of low priority.
+async fn find_end(call: &Call, topic: &str, until: Timestamp) -> Result<ForkEnd, Problem> {
+    let choice = CutChoice::ALL.into_iter().find(|choice| choice.name() == call.required(&CUT));
+    let topic = topic.to_owned();
+    let job = move |client: Client| async move {
+        match tokio::time::timeout(SEARCH_TIME, ForkEnd::find(&client, &topic, until, choice)).await {
+            Ok(Ok(end)) => Ok(end),
+            Ok(Err(ForkEndError::Request(error))) => Err(error.into()),
+            Ok(Err(ForkEndError::NeedsChoice(error))) => Err(Problem::invalid(&CUT, sentence(&error.to_string()))),
+            Err(_) => {
+                let message = format!("Reading the later records takes more than {} s.", SEARCH_TIME.as_secs());
+                Err(Problem::new(504, message).advice("An early cut reads none, and `ottla topic fork` has no limit."))
+            }
+        }
+    };
+    records::search(call, move |client| Box::pin(job(client))).await
 }
 
 fn request(name: &str, settings: &Settings, dry_run: bool) -> TopicCopy {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use admin::formatting::plural;
 use admin::topics::configs::{TopicConfigs, span};
 use admin::topics::deletion::{kept_topics, undelete_notice};
+use admin::topics::internal::InternalTopicChange;
 use admin::topics::registry_topic::SchemaLoss;
 use client::{ClientConnection, Operation, Topic};
 use maud::{Html, html};
@@ -72,7 +73,7 @@ impl Action for DeleteTopic {
 
     async fn plan(call: &Call) -> Result<DeleteTopic, Problem> {
         let (admin, topic) = (call.admin(), lookup::previewed_topic(call).await?);
-        lookup::refuse_internal(&topic)?;
+        lookup::refuse_internal(&topic, InternalTopicChange::Deletion)?;
         schema_loss::check(call, Some(SchemaLoss::Deletion), &topic.name).await?;
         let (partitions, names, keep_nothing) =
             (partitions_of(&topic), [topic.name.as_str()], call.flag(&KEEP_NOTHING));

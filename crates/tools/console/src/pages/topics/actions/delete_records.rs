@@ -3,6 +3,7 @@
 use admin::formatting::plural;
 use admin::topics::configs::TopicConfigs;
 use admin::topics::deletion::parse_before;
+use admin::topics::internal::InternalTopicChange;
 use admin::topics::registry_topic::SchemaLoss;
 use client::{DeleteBefore, Offset, Operation, PartitionIndex, SurveyedGroup, Topic, TopicPartition};
 use maud::{Html, html};
@@ -140,7 +141,7 @@ impl Action for DeleteRecords {
 
 /// Refuses what the broker would refuse. DeleteRecords has no dry run.
 async fn check_allowed(call: &Call, topic: &Topic) -> Result<(), Problem> {
-    lookup::refuse_internal(topic)?;
+    lookup::refuse_internal(topic, InternalTopicChange::DeletedRecords)?;
     let admin = call.admin();
     if !within(PART_DEADLINE, admin.unauthorized_topics(&[topic.name.as_str()], Operation::Delete)).await?.is_empty() {
         return Err(Problem::new(403, "Deleting records needs the Delete permission on the topic."));
