@@ -1,6 +1,9 @@
 /// <reference lib="esnext.disposable" />
 
-/** Starts a temporary cluster. Rejects with the broker's reason if the cluster does not start. */
+/**
+ * Starts a temporary cluster. Rejects with the broker's reason if the cluster does not start. Under
+ * `ottla run --chaos`, a call without options resolves to the cluster of that run, which `stop` leaves running.
+ */
 export function startCluster(options?: Options): Promise<Cluster>
 
 /** The options of `ottla serve --temporary`. Paths are relative to the working directory. */
@@ -12,6 +15,8 @@ export interface Options {
   apply?: string | readonly string[]
   /** Whether clients must log in, and ACLs are enforced. */
   login?: boolean
+  /** The user of `apply` whose login the clients get, in place of a super user. Implies `login`. */
+  user?: string
   /** Whether the web console and the schema registry are served. */
   console?: boolean
   /** Configuration keys of the nodes. */
@@ -22,14 +27,17 @@ export interface Options {
 export interface Cluster extends AsyncDisposable {
   /** The addresses of the nodes, separated by commas. */
   readonly bootstrap: string
-  /** The name of a super user, with the option `login`. */
+  /** The user of the clients: that of the option `user`, or with `login` alone a super user. */
   readonly user: string | null
   readonly password: string | null
+  /** The name of a super user, if clients must log in. */
+  readonly adminUser: string | null
+  readonly adminPassword: string | null
   readonly console: string | null
   readonly schemaRegistry: string | null
   readonly pid: number
   readonly faults: Faults
-  /** Returns the addresses and the login as options of KafkaJS. The default user is the super user. */
+  /** Returns the addresses and the login as options of KafkaJS. The default user is `user`. */
   clientConfig(login?: Login): ClientConfig
   /** Removes the cluster with its data, and resolves when the process has ended. */
   stop(): Promise<void>

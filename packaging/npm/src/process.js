@@ -17,6 +17,8 @@ const STOP_MS_MAX = 30_000
  * @property {number} pid
  * @property {string | null} user
  * @property {string | null} password
+ * @property {string | null} admin_user
+ * @property {string | null} admin_password
  * @property {string | null} console
  * @property {string | null} schema_registry
  */

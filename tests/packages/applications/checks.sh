@@ -36,3 +36,9 @@ is_the_command() { # PATH
   offline "$1" run -- sh -c 'exit 7' || status=$?
   ((status == 7)) || fail "$1 exited with $status, not with the code of its command"
 }
+
+# The command must print the address of a cluster without options, whose faults it has cleared, and which it has stopped.
+takes_the_cluster_of_chaos() { # OTTLA COMMAND...
+  local script='test "$("$@")" = "$OTTLA_BOOTSTRAP" && "$0" fault list --json | grep -q \"met\":0 && "$0" topic list'
+  offline "$1" run --chaos 33 -- sh -c "$script" "$@" > /dev/null || fail "\`${*:2}\` has not used the cluster of --chaos"
+}

@@ -28,7 +28,8 @@ def ottla_session(ottla_options: Options) -> Iterator[Cluster]:
 def ottla(request: pytest.FixtureRequest, ottla_options: Options) -> Iterator[Cluster]:
     """The shared cluster, whose faults are cleared after the test. With the mark `ottla`, a new cluster."""
     if mark := request.node.get_closest_marker("ottla"):
-        with Cluster(*mark.args, **{**ottla_options, **mark.kwargs}) as cluster:
+        # Without any option, the test would get the shared cluster of `ottla run --chaos`.
+        with Cluster(*mark.args, **{"nodes": 1, **ottla_options, **mark.kwargs}) as cluster:
             yield cluster
     else:
         shared: Cluster = request.getfixturevalue("ottla_session")

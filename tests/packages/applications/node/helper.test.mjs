@@ -14,6 +14,13 @@ test('a user has only the rights of its ACLs', async () => {
   await send(ottla.clientConfig(), 'payments')
 })
 
+test('the option user takes the place of the super user', async () => {
+  await using ottla = await startCluster({ user: 'shop', apply: '../shop.yaml' })
+  await send(ottla.clientConfig(), 'orders')
+  await assert.rejects(send(ottla.clientConfig(), 'payments'), /Topic authorization failed/)
+  await send(ottla.clientConfig({ user: ottla.adminUser, password: ottla.adminPassword }), 'payments')
+})
+
 test('settings and the console reach the broker', async () => {
   await using ottla = await startCluster({ console: true, settings: { 'auto.create.topics.enable': false } })
   assert.match(ottla.console, /^http:/)

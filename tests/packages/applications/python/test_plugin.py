@@ -63,6 +63,13 @@ def test_a_user_has_only_the_rights_of_its_acls(ottla):
     assert send(ottla.client_config(), "payments") is None
 
 
+@pytest.mark.ottla(user="shop", apply="../shop.yaml")
+def test_the_option_user_takes_the_place_of_the_super_user(ottla):
+    assert send(ottla.client_config(), "orders") is None
+    assert send(ottla.client_config(), "payments") == KafkaError.TOPIC_AUTHORIZATION_FAILED
+    assert send(ottla.client_config(ottla.admin_user, ottla.admin_password), "payments") is None
+
+
 @pytest.mark.ottla(console=True, settings={"auto.create.topics.enable": False})
 def test_settings_and_the_console_reach_the_broker(ottla):
     admin = AdminClient(ottla.client_config() | {"allow.auto.create.topics": True})

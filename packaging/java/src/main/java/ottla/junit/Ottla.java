@@ -14,6 +14,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
  *
  * <p>Classes with equal options share one cluster, which runs until the JVM ends. Its faults are cleared after each
  * test. Paths are relative to the working directory.
+ *
+ * <p>Under {@code ottla run --chaos}, a class without options gets the cluster of that run.
  */
 @Documented
 @Inherited
@@ -31,6 +33,9 @@ public @interface Ottla {
 
     /** Whether clients must log in, and ACLs are enforced. */
     boolean login() default false;
+
+    /** The user of {@link #apply} whose login the clients get, in place of a super user. Implies {@link #login}. */
+    String user() default "";
 
     /** Whether the web console and the schema registry are served. */
     boolean console() default false;

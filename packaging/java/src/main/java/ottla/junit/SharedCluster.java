@@ -15,15 +15,22 @@ record SharedCluster(String name, List<String> options) {
     private static final Map<SharedCluster, OttlaCluster> RUNNING = new ConcurrentHashMap<>();
 
     static SharedCluster of(Ottla ottla) {
-        var options = new ArrayList<>(List.of("--nodes=" + ottla.nodes()));
+        var options = new ArrayList<String>();
+        // A name counts as an option, because it sets the cluster apart.
+        if (ottla.nodes() != 1 || !ottla.name().isEmpty()) {
+            options.add("--nodes=" + ottla.nodes());
+        }
         if (!ottla.seed().isEmpty()) {
             options.add("--seed=" + ottla.seed());
         }
         for (String file : ottla.apply()) {
             options.add("--apply=" + file);
         }
-        if (ottla.login()) {
+        if (ottla.login() || !ottla.user().isEmpty()) {
             options.add("--login");
+        }
+        if (!ottla.user().isEmpty()) {
+            options.add("--client-user=" + ottla.user());
         }
         if (ottla.console()) {
             options.add("--console=0");

@@ -14,6 +14,16 @@ import org.springframework.test.context.support.TestPropertySourceUtils;
 
 /** Points Spring Boot at the cluster of a class with {@link Ottla}. Spring finds this in {@code spring.factories}. */
 final class SpringProperties implements ContextCustomizerFactory {
+    /** The clients whose own properties Spring Boot prefers to the common ones. */
+    private static final List<String> CLIENTS =
+            List.of("producer", "consumer", "admin", "streams", "listener.admin", "template.admin");
+    /** The binders of Spring Cloud Stream, which prefer their own addresses too. */
+    private static final List<String> BINDERS =
+            List.of("spring.cloud.stream.kafka.binder", "spring.cloud.stream.kafka.streams.binder");
+    /** Spring's own names for keys of Kafka's clients. */
+    private static final Map<String, String> SHORTHANDS =
+            Map.of("bootstrap.servers", "bootstrap-servers", "security.protocol", "security.protocol");
+
     @Override
     public ContextCustomizer createContextCustomizer(Class<?> test, List<ContextConfigurationAttributes> attributes) {
         Ottla ottla = TestContextAnnotationUtils.findMergedAnnotation(test, Ottla.class);
@@ -37,19 +47,42 @@ final class SpringProperties implements ContextCustomizerFactory {
     }
 
     private static Map<String, Object> properties(OttlaCluster cluster) {
-        var properties = new HashMap<String, Object>();
+        Map<String, Object> ofClients = cluster.clientProperties();
         // An application that uses TLS in production must not use it here.
-        properties.put("spring.kafka.security.protocol", "PLAINTEXT");
-        cluster.clientProperties().forEach((key, value) -> properties.put(nameInSpring(key), value));
-        cluster.schemaRegistry().ifPresent(url -> properties.put(nameInSpring("schema.registry.url"), url));
+        ofClients.putIfAbsent("security.protocol", "PLAINTEXT");
+        cluster.schemaRegistry().ifPresent(url -> ofClients.put("schema.registry.url", url));
+
+        var properties = new HashMap<String, Object>();
+        ofClients.forEach((key, value) -> {
+            String common = put(properties, "spring.kafka", key, value);
+            for (String client : CLIENTS) {
+                put(properties, "spring.kafka." + client, key, reference(common));
+            }
+        });
+        for (String binder : BINDERS) {
+            properties.put(binder + ".brokers", reference("spring.kafka.bootstrap-servers"));
+            properties.put(binder + ".configuration.bootstrap.servers", reference(binder + ".brokers"));
+        }
         return properties;
     }
 
-    private static String nameInSpring(String key) {
-        return switch (key) {
-            case "bootstrap.servers" -> "spring.kafka.bootstrap-servers";
-            case "security.protocol" -> "spring.kafka.security.protocol";
-            default -> "spring.kafka.properties." + key;
-        };
+    /**
+     * Sets Kafka's {@code key} under each name that Spring has for it below {@code prefix}, and returns the strongest
+     * name. A stronger name only refers to the weaker one, so that a test can still set any of them.
+     */
+    private static String put(Map<String, Object> properties, String prefix, String key, Object value) {
+        String strongest = prefix + ".properties." + key;
+        String shorthand = SHORTHANDS.get(key);
+        if (shorthand == null) {
+            properties.put(strongest, value);
+        } else {
+            properties.put(prefix + "." + shorthand, value);
+            properties.put(strongest, reference(prefix + "." + shorthand));
+        }
+        return strongest;
+    }
+
+    private static String reference(String name) {
+        return "${" + name + "}";
     }
 }
