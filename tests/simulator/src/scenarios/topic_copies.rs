@@ -9,7 +9,7 @@ use std::time::Duration;
 use controller::Request as ControllerRequest;
 use host::sim::PowerLossOutcome;
 use metadata::decide::{CopyTopic, DeleteTopics, KeepDeleted, StagedPartition, TopicSelector};
-use metadata::topic_copy::{CopySource, SourcePartition, StagedLog};
+use metadata::topic_copy::{CopyEnd, CopySource, SourcePartition, StagedLog};
 use metadata::{Image, MetadataOp};
 use record::{BrokerId, PartitionIndex, Timestamp, Uuid};
 
@@ -150,8 +150,9 @@ fn stage_partition(
         Some((*id, process.broker.logs.copies.sources(), process.broker.logs.replicas.view()))
     };
     let brokers: Vec<_> = partition.replicas.iter().filter_map(reached).collect();
-    let inspected =
-        brokers.iter().filter_map(|(id, logs, view)| Some((*id, logs.inspect(view, source, index, None).ok()?)));
+    let inspected = brokers
+        .iter()
+        .filter_map(|(id, logs, view)| Some((*id, logs.inspect(view, source, index, CopyEnd::All).ok()?)));
     let is_silent = |id: &BrokerId| brokers.iter().all(|(reached, ..)| reached != id);
     let silent: Vec<_> = partition.asked.iter().copied().filter(is_silent).collect();
     let chosen = partition.choose_cut(&inspected.collect::<Vec<_>>(), &silent);
