@@ -27,6 +27,15 @@ impl Decimal {
         if let Value::Opaque(opaque) = value { opaque.downcast_ref() } else { None }
     }
 
+    /// Returns whether `value` is a decimal, or has one at any depth.
+    pub(crate) fn is_anywhere_in(value: &Value) -> bool {
+        match value {
+            Value::List(items) => items.iter().any(Decimal::is_anywhere_in),
+            Value::Map(fields) => fields.map.values().any(Decimal::is_anywhere_in),
+            other => Decimal::in_value(other).is_some(),
+        }
+    }
+
     /// Returns the nearest double.
     pub fn to_f64(&self) -> f64 {
         self.0.to_f64().unwrap_or(f64::NAN)

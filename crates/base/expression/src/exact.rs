@@ -125,7 +125,8 @@ fn unary(name: &str, operand: Value) -> ResolveResult {
 
     Ok(match name {
         operators::NEGATE => Decimal(-&decimal.0).into(),
-        "string" => decimal.to_string().into(),
+        // Without the zeros at its end, like a double.
+        "string" => Decimal(decimal.0.normalized()).to_string().into(),
         "double" => Value::Float(decimal.to_f64()),
         _ => {
             let whole = decimal.0.with_scale_round(0, RoundingMode::Down);
@@ -152,7 +153,9 @@ fn binary(name: &'static str, left: Value, right: Value) -> ResolveResult {
         (None, Value::Bytes(left), Value::Bytes(right)) => Some(left.cmp(right)),
         (None, ..) => left.partial_cmp(&right),
     };
-    order.map(|order| Value::Bool(holds(order))).ok_or(ExecutionError::ValuesNotComparable(left, right))
+    order
+        .map(|order| Value::Bool(holds(order)))
+        .ok_or_else(|| ExecutionError::ValuesNotComparable(for_message(left), for_message(right)))
 }
 
 /// Returns both operands as decimals, if one is a decimal and the other is a number.
@@ -165,7 +168,16 @@ fn are_equal(left: &Value, right: &Value) -> bool {
     if let (Value::List(left), Value::List(right)) = (left, right) {
         return left.len() == right.len() && left.iter().zip(right.iter()).all(|(left, right)| are_equal(left, right));
     }
+    if let (Value::Map(left), Value::Map(right)) = (left, right) {
+        let has_equal = |(name, field)| right.map.get(name).is_some_and(|other| are_equal(field, other));
+        return left.map.len() == right.map.len() && left.map.iter().all(has_equal);
+    }
     decimals(left, right).map_or_else(|| left == right, |(left, right)| left == right)
+}
+
+/// Returns `operand` as an error shows it. The library would print the inner parts of a decimal.
+fn for_message(operand: Value) -> Value {
+    Decimal::in_value(&operand).map(Decimal::to_f64).map_or(operand, Value::Float)
 }
 
 fn is_in(wanted: Value, container: Value) -> Result<bool, ExecutionError> {
@@ -182,6 +194,9 @@ fn calculate(operator: &'static str, left: Value, right: Value) -> ResolveResult
     let is_quotient = operator == operators::DIVIDE;
     let operands = match decimals(&left, &right) {
         Some(operands) => operands,
+        None if matches!(left, Value::Float(_)) || matches!(right, Value::Float(_)) => {
+            return arithmetic::apply(operator, left, right);
+        }
         // Such as `cents / 100`, which may then meet a decimal.
         None => match arithmetic::apply(operator, left.clone(), right.clone())? {
             Value::Float(_) if let Some((left, right)) = Decimal::of_number(&left).zip(Decimal::of_number(&right)) => {
@@ -191,7 +206,7 @@ fn calculate(operator: &'static str, left: Value, right: Value) -> ResolveResult
         },
     };
     if (is_quotient || operator == operators::MODULO) && operands.1.is_zero() {
-        return Err(ExecutionError::DivisionByZero(left));
+        return Err(ExecutionError::DivisionByZero(for_message(left)));
     }
 
     let (first, second) = operands;
@@ -205,5 +220,7 @@ fn calculate(operator: &'static str, left: Value, right: Value) -> ResolveResult
     if is_quotient && result.digits() > 2 * QUOTIENT_DIGITS {
         result = result.with_prec(QUOTIENT_DIGITS);
     }
-    Decimal::bounded(result).map(Value::from).ok_or(ExecutionError::Overflow(operator, left, right))
+    Decimal::bounded(result)
+        .map(Value::from)
+        .ok_or_else(|| ExecutionError::Overflow(operator, for_message(left), for_message(right)))
 }

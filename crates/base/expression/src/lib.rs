@@ -83,9 +83,7 @@ impl CheckedExpression {
 
     /// Returns the places at which the expression reads a field.
     pub fn field_uses(&self) -> Vec<FieldUse> {
-        let mut uses = Vec::new();
-        field_uses::collect(&self.tree, &mut uses);
-        uses
+        field_uses::of(&self.tree)
     }
 
     /// Returns `false` if the value is never a Boolean.
@@ -94,26 +92,19 @@ impl CheckedExpression {
     }
 
     /// Returns the value of the expression. `value_of` returns the wanted part of a variable; if it returns `None`, so
-    /// does this function.
+    /// does this function. If such a part has a [`Decimal`], constants keep all their digits too, and only a quotient
+    /// without an end is rounded.
     pub fn evaluate(&self, value_of: impl Fn(&str, &Wanted) -> Option<Value>) -> Option<cel::ResolveResult> {
-        self.resolve(&self.tree, value_of)
-    }
-
-    /// Returns the value like [`CheckedExpression::evaluate`], for variables that may have [`Decimal`]s. Constants keep
-    /// all their digits, and only a quotient without an end is rounded.
-    pub fn evaluate_exactly(&self, value_of: impl Fn(&str, &Wanted) -> Option<Value>) -> Option<cel::ResolveResult> {
-        self.resolve(&self.exact_tree, value_of)
-    }
-
-    fn resolve(
-        &self,
-        tree: &IdedExpr,
-        value_of: impl Fn(&str, &Wanted) -> Option<Value>,
-    ) -> Option<cel::ResolveResult> {
         let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
+        let mut tree = &self.tree;
         for (name, wanted) in &self.analysis.variables.fields {
-            context.add_variable_from_value(name, value_of(name, wanted)?);
+            let value = value_of(name, wanted)?;
+            if Decimal::is_anywhere_in(&value) {
+                tree = &self.exact_tree;
+            }
+            context.add_variable_from_value(name, value);
         }
+
         if !self.analysis.patterns.is_empty() {
             // The function of the library would compile its pattern for each evaluation.
             let analysis = Arc::clone(&self.analysis);

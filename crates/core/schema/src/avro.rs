@@ -39,6 +39,7 @@ mod scalars;
 mod tests;
 mod types;
 
+use crate::decoded_json::DecodedJson;
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
 use crate::json_text::Order;
 use crate::source::Source;
@@ -81,6 +82,11 @@ impl AvroSchema {
 
     /// Returns `payload` as JSON on one line.
     pub fn decode(&self, payload: &[u8]) -> Result<String, Mismatch> {
+        self.decode_with_decimals(payload).map(|json| json.text)
+    }
+
+    /// Returns `payload` as JSON on one line, with the places of its decimals.
+    pub fn decode_with_decimals(&self, payload: &[u8]) -> Result<DecodedJson, Mismatch> {
         decoder::decode(&self.0, payload).map_err(|fault| Mismatch::new(fault.to_string()))
     }
 

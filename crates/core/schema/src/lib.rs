@@ -16,6 +16,7 @@
 extern crate testkit;
 
 mod avro;
+mod decoded_json;
 mod error;
 mod json;
 mod json_text;
@@ -25,6 +26,7 @@ mod policy;
 mod protobuf;
 mod source;
 
+pub use decoded_json::DecodedJson;
 pub use error::{Incompatibility, InvalidSchema, Mismatch};
 pub use limits::{DECODED_BYTES_MAX, REFERENCES_MAX, SCHEMA_BYTES_MAX, TOTAL_BYTES_MAX};
 pub use parsed::{Format, Schema};

@@ -3,6 +3,7 @@
 use record::framing::Framed;
 
 use crate::avro::AvroSchema;
+use crate::decoded_json::DecodedJson;
 use crate::error::{Incompatibility, InvalidSchema, Mismatch};
 use crate::json::JsonSchema;
 use crate::json_text::Order;
@@ -171,6 +172,17 @@ impl Schema {
             Parsed::Avro(schema) => schema.decode(data.payload),
             Parsed::Protobuf(schema) => schema.decode(data.indexes, data.payload),
             Parsed::Json(schema) => schema.decode(data.payload),
+        }
+    }
+
+    /// Returns the JSON of [`Schema::decode`], with the places of its decimals. Only Avro has such numbers.
+    ///
+    /// # Errors
+    /// Those of [`Schema::decode`].
+    pub fn decode_with_decimals(&self, data: &Framed<'_>) -> Result<DecodedJson, Mismatch> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.decode_with_decimals(data.payload),
+            _ => Ok(DecodedJson { text: self.decode(data)?, decimal_starts: Vec::new() }),
         }
     }
 

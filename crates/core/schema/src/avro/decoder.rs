@@ -10,13 +10,14 @@ use super::decimal::{BYTES_MAX, Decimal};
 use super::fault::Fault;
 use super::logical::{DURATION_PARTS, Logical};
 use super::types::{Kind, Record, Shape, Type, TypeId, Types, Union};
+use crate::decoded_json::DecodedJson;
 use crate::json_text::{DEPTH_MAX, write_string};
 use crate::limits::DECODED_BYTES_MAX;
 
 /// Returns `payload` as JSON on one line.
-pub fn decode(types: &Types, payload: &[u8]) -> Result<String, Fault> {
+pub fn decode(types: &Types, payload: &[u8]) -> Result<DecodedJson, Fault> {
     let out = String::with_capacity(payload.len().min(1 << 16) * 4);
-    let mut decoder = Decoder { types, input: Input(payload), depth: 0, out };
+    let mut decoder = Decoder { types, input: Input(payload), depth: 0, out, decimal_starts: Vec::new() };
     let root = &types[types.root];
     if matches!(root.kind, Kind::Bytes) {
         // Serializers write the bytes of this schema without a length.
@@ -27,7 +28,7 @@ pub fn decode(types: &Types, payload: &[u8]) -> Result<String, Fault> {
         decoder.value(types.root)?;
     }
     match decoder.input.0.len() {
-        0 => Ok(decoder.out),
+        0 => Ok(DecodedJson { text: decoder.out, decimal_starts: decoder.decimal_starts }),
         left => Err(Fault::new(format!("the value ends after {} of {} bytes", payload.len() - left, payload.len()))),
     }
 }
@@ -38,6 +39,7 @@ struct Decoder<'a> {
     /// The number of values around the present one. A union counts, because it may need a wrapper.
     depth: usize,
     out: String,
+    decimal_starts: Vec<usize>,
 }
 
 impl Decoder<'_> {
@@ -212,11 +214,16 @@ impl Decoder<'_> {
         Ok(())
     }
 
+    fn decimal(&mut self, decimal: &Decimal) {
+        self.decimal_starts.push(self.out.len());
+        decimal.write(&mut self.out);
+    }
+
     fn bytes(&mut self, bytes: &[u8], logical: Option<Logical>) -> Result<(), Fault> {
         self.check_size(bytes.len() as u64)?;
         match logical {
-            Some(Logical::Decimal { scale, .. }) => decimal_of(bytes, scale.into())?.write(&mut self.out),
-            Some(Logical::BigDecimal) => big_decimal_of(bytes)?.write(&mut self.out),
+            Some(Logical::Decimal { scale, .. }) => self.decimal(&decimal_of(bytes, scale.into())?),
+            Some(Logical::BigDecimal) => self.decimal(&big_decimal_of(bytes)?),
             Some(Logical::Uuid) => write_uuid(bytes, &mut self.out),
             Some(Logical::Duration) => write_duration(bytes, &mut self.out),
             Some(Logical::Temporal(_)) | None => write_byte_string(bytes, &mut self.out),

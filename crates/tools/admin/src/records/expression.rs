@@ -93,12 +93,7 @@ impl Expression {
 
     /// Returns `None` if the record has too many values.
     fn evaluate(&self, record: &RecordParts<'_>) -> Option<cel::ResolveResult> {
-        let value_of = |name: &str, wanted: &Wanted| variables::value_of(name, wanted, &self.topic, record);
-        if variables::is_exact(record) {
-            self.checked.evaluate_exactly(value_of)
-        } else {
-            self.checked.evaluate(value_of)
-        }
+        self.checked.evaluate(|name: &str, wanted: &Wanted| variables::value_of(name, wanted, &self.topic, record))
     }
 }
 
@@ -165,9 +160,11 @@ mod tests {
     #[test]
     fn decimals_of_a_schema_are_exact() {
         let mut record = RecordParts::default();
-        record.decoded.value = Some(
-            r#"{"net":0.10,"tax":0.20,"total":0.30,"cents":30,"big":12345678901234567.89,"all":[1.50,2],"to":"Bern"}"#,
-        );
+        let json = r#"{"net":0.10,"tax":0.20,"total":0.30,"cents":30,"big":12345678901234567.89,"all":[1.50,2],"to":"Bern",
+            "doubles":{"net":0.1,"tax":0.2,"total":0.30000000000000004,"one":1.0}}"#;
+        let starts = ["0.10", "0.20", "0.30", "12345", "1.50"].map(|digits| json.find(digits).unwrap());
+        record.decoded.value = Some(json);
+        record.decoded.value_decimals = &starts;
         for (text, expected) in [
             ("value.net + value.tax == value.total && value.total == 0.1 + 0.2", "true"),
             ("value.total - value.tax", "0.10"),
@@ -178,8 +175,10 @@ mod tests {
             ("value.big", "12345678901234567.89"),
             ("value.tax in [0.2, 3] && 1.5 in value.all && value.all == [1.5, 2.0] && 'to' in value", "true"),
             ("value.all.exists(one, one > 1 && one < 1.6) && value.to >= 'B' && value.to + '1.5' == 'Bern1.5'", "true"),
-            ("int(value.big) == 12345678901234567 && string(value.net) == '0.10' && double(value.tax) == 0.2", "true"),
+            ("int(value.big) == 12345678901234567 && string(value.net) == '0.1' && double(value.tax) == 0.2", "true"),
             ("value.total % 0.25", "0.05"),
+            ("value.doubles.net + value.doubles.tax == value.doubles.total && value.net > 0", "true"),
+            ("value.doubles.net + 0.2 == value.doubles.total && string(value.doubles.one) == '1'", "true"),
             ("value.net / 3 > 0.0333 && offset / 2 == 0 && -value.cents == -30", "true"),
             ("value.all", "[1.50,2]"),
             ("value.net / 0", ""),

@@ -22,6 +22,8 @@ pub struct Decoded {
     pub or_message: Option<String>,
     /// The data as JSON on one line, or the reason why the bytes are shown instead.
     pub json: Result<String, NotDecoded>,
+    /// The byte offsets in the JSON at which decimals begin, ascending.
+    pub decimal_starts: Vec<usize>,
 }
 
 /// The reason why a key or a value that names a schema is shown as bytes.
@@ -60,6 +62,8 @@ impl DecodedRecord {
         DecodedParts {
             key: self.key.as_ref().and_then(|key| key.json.as_deref().ok()),
             value: self.value.as_ref().and_then(|value| value.json.as_deref().ok()),
+            key_decimals: self.key.as_ref().map_or(&[], |key| &key.decimal_starts),
+            value_decimals: self.value.as_ref().map_or(&[], |value| &value.decimal_starts),
         }
     }
 

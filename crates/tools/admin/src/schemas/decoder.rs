@@ -78,16 +78,21 @@ impl Decoder {
             if let Some(schema) = self.schemas.get(&id) {
                 let (format, message) = (Some(schema.format()), schema.message_name(framed).map(str::to_owned));
                 let or_message = schema.other_message_name(framed).map(str::to_owned);
-                return Decoded {
-                    id,
-                    format,
-                    message,
-                    or_message,
-                    json: schema.decode(framed).map_err(NotDecoded::Mismatch),
+                let (json, decimal_starts) = match schema.decode_with_decimals(framed) {
+                    Ok(decoded) => (Ok(decoded.text), decoded.decimal_starts),
+                    Err(mismatch) => (Err(NotDecoded::Mismatch(mismatch)), Vec::new()),
                 };
+                return Decoded { id, format, message, or_message, json, decimal_starts };
             }
             if let Some(reason) = self.failures.of(side, id, Instant::now()) {
-                return Decoded { id, format: None, message: None, or_message: None, json: Err(reason) };
+                return Decoded {
+                    id,
+                    format: None,
+                    message: None,
+                    or_message: None,
+                    json: Err(reason),
+                    decimal_starts: Vec::new(),
+                };
             }
             Box::pin(self.load(side, id)).await;
         }

@@ -228,7 +228,8 @@ mod tests {
     fn each_condition_is_met_by_the_bytes_or_by_the_decoded_parts() {
         let any = RecordFilter::default;
         let order = record(Some(b"\0key"), b"\0value");
-        let decoded = DecodedParts { key: Some(r#""a\"b""#), value: Some(r#"{"id":17,"to":"Bern"}"#) };
+        let decoded =
+            DecodedParts { key: Some(r#""a\"b""#), value: Some(r#"{"id":17,"to":"Bern"}"#), ..DecodedParts::default() };
         let field = |text: &str| any().json_field(text.parse().unwrap());
         for (filter, matches) in [
             (any().key("a\"b"), true),

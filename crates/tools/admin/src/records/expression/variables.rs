@@ -19,29 +19,24 @@ pub(super) const NAMES: [&str; 5] = ["key", "value", "headers", "offset", "times
 /// The largest number of values in one variable, which bounds its memory. A megabyte of JSON can't have more.
 const VALUES_MAX: usize = 1 << 19;
 
-/// The depth down to which numbers are exact. Each level reads the text of the levels below it once more.
+/// The depth down to which decimals are exact. Each level reads the text of the levels below it once more.
 const EXACT_LEVELS: u8 = 32;
-
-/// Returns whether the numbers in `record` are exact decimals. Those of plain JSON are doubles, as in CEL.
-pub(super) fn is_exact(record: &RecordParts<'_>) -> bool {
-    record.decoded.key.is_some() || record.decoded.value.is_some()
-}
 
 /// Returns the `wanted` part of the variable `name`; `None` if it has too many values.
 pub(super) fn value_of(name: &str, wanted: &Wanted, topic: &str, record: &RecordParts<'_>) -> Option<Value> {
-    let builder = Builder { wanted, room: &Cell::new(VALUES_MAX), exact_levels: 0 };
-    let exact_levels = if is_exact(record) { EXACT_LEVELS } else { 0 };
-    let part = |side, bytes: Option<&[u8]>, decoded: Option<&str>| {
+    let builder = Builder { wanted, room: &Cell::new(VALUES_MAX), decimals: None };
+    let part = |side, bytes: Option<&[u8]>, decoded: Option<&str>, decimal_starts: &[usize]| {
         // Other JSON counts as text, so that the key `17` has the type of the key `17a`.
         let document = bytes.filter(|bytes| matches!(bytes.trim_ascii_start(), [b'{' | b'[', ..]));
         let guessed = || builder.deserialize(guess::of_record(topic, side, record.key, record.value)?.json).ok();
+        let decimals = decoded.and_then(|json| DecimalPlaces::new(json, decimal_starts));
         let built =
-            decoded.map(str::as_bytes).or(document).and_then(|json| Builder { exact_levels, ..builder }.parse(json));
+            decoded.map(str::as_bytes).or(document).and_then(|json| Builder { decimals, ..builder }.parse(json));
         built.or_else(guessed).or_else(|| (builder.room.get() > 0).then(|| text_or_bytes(bytes)))
     };
     match name {
-        "key" => part(Side::Key, record.key, record.decoded.key),
-        "value" => part(Side::Value, record.value, record.decoded.value),
+        "key" => part(Side::Key, record.key, record.decoded.key, record.decoded.key_decimals),
+        "value" => part(Side::Value, record.value, record.decoded.value, record.decoded.value_decimals),
         "headers" => (record.headers.len() <= VALUES_MAX).then(|| {
             let headers = record
                 .headers
@@ -82,8 +77,35 @@ struct Builder<'w> {
     wanted: &'w Wanted,
     /// The number of values that may still be built.
     room: &'w Cell<usize>,
-    /// The number of further levels whose numbers keep all their digits.
-    exact_levels: u8,
+    /// The numbers that keep all their digits; `None` without any. All others are doubles, as in CEL.
+    decimals: Option<DecimalPlaces<'w>>,
+}
+
+/// The places of the decimals in the JSON of a key or a value.
+#[derive(Clone, Copy)]
+struct DecimalPlaces<'d> {
+    json: &'d str,
+    /// The byte offsets of the decimals in `json`, ascending.
+    starts: &'d [usize],
+    /// The number of further levels that are searched for them.
+    levels: u8,
+}
+
+impl<'d> DecimalPlaces<'d> {
+    fn new(json: &'d str, starts: &'d [usize]) -> Option<DecimalPlaces<'d>> {
+        (!starts.is_empty()).then_some(DecimalPlaces { json, starts, levels: EXACT_LEVELS })
+    }
+
+    fn one_level_down(self) -> Option<DecimalPlaces<'d>> {
+        Some(DecimalPlaces { levels: self.levels.checked_sub(1)?, ..self })
+    }
+
+    /// Returns the decimal that `part` of the JSON is; `None` for another value, and for a whole number that CEL has.
+    fn decimal(self, part: &str) -> Option<Decimal> {
+        let start = part.as_ptr().addr() - self.json.as_ptr().addr();
+        let is_whole = part.parse::<i64>().is_ok() || part.parse::<u64>().is_ok();
+        if is_whole || self.starts.binary_search(&start).is_err() { None } else { Decimal::parse(part) }
+    }
 }
 
 impl Builder<'_> {
@@ -98,20 +120,15 @@ impl<'de> DeserializeSeed<'de> for Builder<'_> {
 
     fn deserialize<D: Deserializer<'de>>(self, source: D) -> Result<Value, D::Error> {
         self.room.set(self.room.get().checked_sub(1).ok_or_else(|| D::Error::custom("too many values"))?);
-        let Some(exact_levels) = self.exact_levels.checked_sub(1) else { return source.deserialize_any(self) };
+        let Some(decimals) = self.decimals else { return source.deserialize_any(self) };
 
         // The parser gives a visitor only the double.
         let text = <&RawValue>::deserialize(source)?.get();
-        let is_number = text.starts_with(|first: char| first == '-' || first.is_ascii_digit());
-        let is_whole = text.parse::<i64>().is_ok() || text.parse::<u64>().is_ok();
-        if is_number
-            && !is_whole
-            && let Some(decimal) = Decimal::parse(text)
-        {
+        if let Some(decimal) = decimals.decimal(text) {
             return Ok(decimal.into());
         }
         let mut parser = serde_json::Deserializer::from_str(text);
-        parser.deserialize_any(Builder { exact_levels, ..self }).map_err(D::Error::custom)
+        parser.deserialize_any(Builder { decimals: decimals.one_level_down(), ..self }).map_err(D::Error::custom)
     }
 }
 

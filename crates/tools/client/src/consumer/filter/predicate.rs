@@ -15,6 +15,10 @@ pub struct DecodedParts<'a> {
     pub key: Option<&'a str>,
     /// The JSON of the value; `None` if the value wasn't decoded.
     pub value: Option<&'a str>,
+    /// The byte offsets in `key` at which numbers begin that the schema calls decimals, ascending.
+    pub key_decimals: &'a [usize],
+    /// The byte offsets of the decimals in `value`.
+    pub value_decimals: &'a [usize],
 }
 
 /// A record as [`RecordFilter::predicate`](super::RecordFilter::predicate) shows it.

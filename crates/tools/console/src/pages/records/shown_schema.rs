@@ -24,7 +24,7 @@ pub(super) fn mark(decoded: Option<&Decoded>) -> Html {
 pub(super) fn note(decoded: Option<&Decoded>) -> Html {
     // Small numbers in eight bytes begin like the id 0, which registries don't give.
     let decoded = decoded.filter(|decoded| decoded.format.is_some() || decoded.id != SchemaId::Number(0));
-    let Some(Decoded { id, format, message, or_message, json }) = decoded else { return Html::default() };
+    let Some(Decoded { id, format, message, or_message, json, .. }) = decoded else { return Html::default() };
     let link = html! { a href=(links::schema(*id)) { "schema " (id.to_string()) } };
     let schema = html! { (link) @if let Some(format) = format { " (" (ui::format_name(*format)) ")" } };
     html! {

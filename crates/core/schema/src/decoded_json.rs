@@ -1,0 +1,10 @@
+//! [`DecodedJson`]: a payload as JSON, with the numbers that its schema calls decimals.
+
+/// A payload as JSON on one line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DecodedJson {
+    /// The JSON.
+    pub text: String,
+    /// The byte offsets in `text` at which decimals begin, ascending. JSON spells them like floating-point numbers.
+    pub decimal_starts: Vec<usize>,
+}
