@@ -34,7 +34,7 @@ fn a_mistyped_name_is_refused_with_what_was_meant_and_nothing_changes() {
         ("acl|add|--deny|--do=read|--user=bob|--topic=t|--host=10.1.*", "mean `10.1.0.0/16`"),
         ("acl|add|--deny|--do=read|--user=bob|--topic=t|--host=0.0.0.0", "mean `*`"),
         ("acl|add|--deny|--do=create-tokens|--user=bob|--user-principal=alice", "mean `User:alice`"),
-        ("quota|set|--user=User:alice|producer_byte_rate=1000", "mean `alice`"),
+        ("quota|set|--user=user:alice|producer_byte_rate=1000", "mean `alice`"),
         ("quota|set|--client-id=etl-*|producer_byte_rate=1000", "no wildcard"),
         ("user|add|alice |PASSWORD", "mean `alice`"),
         ("config|alter|--group=workers-*|--set=share.auto.offset.reset=earliest", "no wildcard"),

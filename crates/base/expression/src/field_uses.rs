@@ -20,7 +20,7 @@ const SEARCHES: [&str; 4] = ["contains", "startsWith", "endsWith", "matches"];
 pub struct FieldUse {
     /// The variable and the fields below it, such as `topic`, `configs` and `retention.ms`.
     pub path: Vec<String>,
-    /// What the expression does with the value.
+    /// The use that the expression makes of the value.
     pub test: FieldTest,
 }
 
@@ -29,14 +29,27 @@ pub struct FieldUse {
 pub enum FieldTest {
     /// The value is compared with this constant.
     Comparison(Value),
-    /// The value is searched as a text.
-    Search,
+    /// The value is searched as a text, for this constant if it is one.
+    Search(Option<Value>),
+    /// The value is compared with a list.
+    List,
+    /// The value is searched as a list or a map, for this text.
+    Membership(String),
+    /// The value is the result of the whole expression.
+    Result,
     /// The value has any other use.
     Other,
 }
 
+/// Returns the uses of fields in the expression `tree`.
+pub(super) fn of(tree: &IdedExpr) -> Vec<FieldUse> {
+    let mut uses = Vec::from_iter(path_of(tree).map(|path| FieldUse { path, test: FieldTest::Result }));
+    collect(tree, &mut uses);
+    uses
+}
+
 /// Adds the uses of fields in `node` to `uses`.
-pub(super) fn collect(node: &IdedExpr, uses: &mut Vec<FieldUse>) {
+fn collect(node: &IdedExpr, uses: &mut Vec<FieldUse>) {
     if let Some(path) = path_of(node) {
         return uses.push(FieldUse { path, test: FieldTest::Other });
     }
@@ -47,6 +60,10 @@ pub(super) fn collect(node: &IdedExpr, uses: &mut Vec<FieldUse>) {
             for operand in call.target.as_deref().into_iter().chain(&call.args) {
                 collect(operand, uses);
             }
+        }
+        // The macro `has`.
+        Expr::Select(select) if let Some(path) = path_of(&select.operand) => {
+            uses.push(FieldUse { path, test: FieldTest::Membership(select.field.clone()) });
         }
         Expr::Select(select) => collect(&select.operand, uses),
         Expr::Comprehension(each) => collect(&each.iter_range, uses),
@@ -60,7 +77,7 @@ fn tests_in(call: &CallExpr) -> Vec<FieldUse> {
     if let Some(path) = call.target.as_deref().and_then(path_of)
         && SEARCHES.contains(&name)
     {
-        return vec![FieldUse { path, test: FieldTest::Search }];
+        return vec![FieldUse { path, test: FieldTest::Search(call.args.first().and_then(constant_of)) }];
     }
 
     let [left, right] = &call.args[..] else { return Vec::new() };
@@ -72,15 +89,16 @@ fn tests_in(call: &CallExpr) -> Vec<FieldUse> {
 
     let mut uses = Vec::new();
     for (field, other) in pairs {
-        if let Some((path, constant)) = path_of(field).zip(constant_of(other)) {
-            uses.push(FieldUse { path, test: FieldTest::Comparison(constant) });
-        }
+        let test = match &other.expr {
+            Expr::List(_) => Some(FieldTest::List),
+            _ => constant_of(other).map(FieldTest::Comparison),
+        };
+        uses.extend(path_of(field).zip(test).map(|(path, test)| FieldUse { path, test }));
     }
     if name == operators::IN
-        && let Some((mut path, Value::String(key))) = path_of(right).zip(constant_of(left))
+        && let Some((path, Value::String(key))) = path_of(right).zip(constant_of(left))
     {
-        path.push(key.to_string());
-        uses.push(FieldUse { path, test: FieldTest::Other });
+        uses.push(FieldUse { path, test: FieldTest::Membership(key.to_string()) });
     }
     uses
 }

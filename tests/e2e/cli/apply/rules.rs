@@ -70,7 +70,7 @@ fn rules_are_exported_pruned_and_checked_before_they_are_stored() {
     let mistyped = apply(&broker, "rules: [{name: a, check: topic.replicas > 1}]", &[], 1);
     assert!(mistyped[1].contains("a topic has no `replicas`"), "{mistyped:?}");
     let by_hand = ended(&broker, &["config", "alter", "--broker-defaults", "--set", "ottla.topic.rule.a=1 +"]);
-    assert!(by_hand.0 == Some(1) && by_hand.1.contains("INVALID_CONFIG"), "{by_hand:?}");
+    assert!(by_hand.0 == Some(1) && by_hand.1.contains("CEL is expected"), "{by_hand:?}");
     apply(&broker, "rules: [{name: small, delete: true}]", &[], 0);
     assert_judged(&broker, "topic create wide --partitions 5", "");
     apply(&broker, "owns: [{cluster: true}]\ntopics: [{name: wide}]", &["--allow", "prune"], 0);

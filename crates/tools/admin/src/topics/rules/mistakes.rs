@@ -39,6 +39,7 @@ fn mistake_in(FieldUse { path, test }: &FieldUse) -> Option<String> {
         ["user"] => type_mistake("user", ValueType::Text, test).or_else(|| user_mistake(test)),
         ["topic", "name"] => type_mistake("topic.name", ValueType::Text, test),
         ["topic", field @ ("partitions" | "replication_factor")] => type_mistake(field, ValueType::Number, test),
+        ["topic", "configs"] if let FieldTest::Membership(key) = test => config_mistake(key, &FieldTest::Other),
         ["topic", "configs", key] => config_mistake(key, test),
         ["topic", "configs", parts @ ..] if parts.len() > 1 => {
             Some(format!("a key with dots needs brackets: write topic.configs[\"{}\"]", parts.join(".")))
@@ -48,7 +49,9 @@ fn mistake_in(FieldUse { path, test }: &FieldUse) -> Option<String> {
 }
 
 fn user_mistake(test: &FieldTest) -> Option<String> {
-    let FieldTest::Comparison(Value::String(text)) = test else { return None };
+    let (FieldTest::Comparison(Value::String(text)) | FieldTest::Search(Some(Value::String(text)))) = test else {
+        return None;
+    };
     let name = user_name(text);
     (name != **text).then(|| format!("`user` has no `User:` before the name; you probably mean \"{name}\""))
 }
@@ -93,9 +96,15 @@ fn similar_key(key: &str) -> Option<&'static str> {
 /// Returns the mistake if `test` doesn't fit a `field` of the type `actual`.
 fn type_mistake(field: &str, actual: ValueType, test: &FieldTest) -> Option<String> {
     let tested = match test {
-        FieldTest::Comparison(Value::String(_)) | FieldTest::Search => ValueType::Text,
+        FieldTest::Comparison(Value::String(_)) | FieldTest::Search(_) => ValueType::Text,
         FieldTest::Comparison(Value::Bool(_)) => ValueType::Boolean,
+        FieldTest::Result if actual == ValueType::Boolean => return None,
+        FieldTest::Result => return Some(format!("`{field}` is {}, and a rule must be true or false", actual.noun())),
         FieldTest::Comparison(_) => ValueType::Number,
+        FieldTest::List | FieldTest::Membership(_) => {
+            let noun = actual.noun();
+            return Some(format!("`{field}` is {noun}, and no list; compare it with one value, or use `contains`"));
+        }
         FieldTest::Other => return None,
     };
     if tested == actual {
@@ -139,6 +148,11 @@ mod tests {
             (r#"topic.configs["cleanup.policy"] in ["delete", "delete,compact"]"#, r#"as "compact,delete""#),
             (r#"topic.configs["cleanup.policy"] != "compacted""#, "is never"),
             (r#"topic.configs["compression.type"] == 1"#, "is a text"),
+            (r#"topic.configs["cleanup.policy"] != ["compact"]"#, "is a text, and no list"),
+            (r#""compact" in topic.configs["cleanup.policy"]"#, "use `contains`"),
+            ("has(topic.configs.retention)", "no config `retention`"),
+            ("topic.partitions", "must be true or false"),
+            (r#"user.startsWith("User:a")"#, r#"mean "a""#),
             (r#"topic.partitions <= "12""#, "mean 12,"),
             (r#"topic.partitions <= 12 || user == "User:admin""#, r#"mean "admin""#),
         ] {
