@@ -68,6 +68,12 @@ impl Queues {
         GroupSettings::of(group, image, &self.context.settings).lock_duration
     }
 
+    /// Returns the delivery count from which `group` drops a released record; `None` if it writes dead letters.
+    pub fn dropping_delivery_count(&self, group: &str, image: &Image) -> Option<i16> {
+        let settings = GroupSettings::of(group, image, &self.context.settings);
+        settings.dead_letters.is_none().then_some(settings.delivery_count_limit)
+    }
+
     /// Opens a member's share session, which lasts at most as long as `connection`, and begins its first request. The
     /// member keeps the records that it holds from an earlier session.
     ///

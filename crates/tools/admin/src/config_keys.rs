@@ -2,6 +2,9 @@
 
 use client::{Admin, Config, ConfigResource, Operation, RequestError};
 
+/// The config of a share group that decides whether it gets the records of aborted transactions.
+pub const ISOLATION_KEY: &str = "share.isolation.level";
+
 /// The reason why the config keys that a user has named can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigKeyError {

@@ -70,6 +70,22 @@ fn a_job_without_a_dead_letter_fails_the_worker_and_the_check_unless_it_is_rejec
     wait_until("the finding ends", || site.run("ottla cluster --check").code == Some(0));
 }
 
+#[test]
+fn a_worker_that_may_only_read_knows_of_a_dropped_job_and_a_refused_one_leaves_nothing() {
+    let site = Site::with_logins();
+    site.output(&format!(
+        "{FROM_START} --set share.delivery.count.limit=2; echo failing | ottla produce jobs
+        ottla user add worker <<< $OTTLA_PASSWORD; ottla acl add --user worker --do read --topic jobs --group workers
+        ottla topic create secrets; ottla acl add --user worker --do describe --topic secrets
+        ottla acl add --user worker --do read,describe-configs,alter-configs --group closed
+        ottla acl add --user worker --do create --topic dlq. --prefix"
+    ));
+    site.expect(&format!("{WORK} --as worker --exec 'exit 1'"), 1, "has dropped 1 failed job");
+
+    site.expect("ottla consume secrets --queue closed --as worker", 1, "TOPIC_AUTHORIZATION_FAILED");
+    site.expect("ottla topic describe dlq.closed", 4, "");
+}
+
 /// Returns a site whose queue has one dead letter without a copy.
 fn with_letter() -> Site {
     let site = Site::new(&[]);
@@ -81,7 +97,8 @@ fn with_letter() -> Site {
 fn a_redrive_sends_no_other_record_from_the_offset_of_its_job() {
     let site = with_letter();
     site.output("ottla topic delete jobs; echo 'pay Bob' | ottla produce jobs");
-    site.expect("ottla group redrive workers --execute", 1, "its job is no longer in");
+    site.expect("ottla group redrive workers --execute", 1, "undelete it, or discard it");
+    site.expect("ottla topic discard jobs; ottla group redrive workers --execute", 1, "its job is no longer in");
     assert_eq!(site.output("ottla consume jobs"), "pay Bob\n");
 }
 

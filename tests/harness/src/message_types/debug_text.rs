@@ -29,7 +29,9 @@ pub fn ours(value: &impl Debug) -> String {
 
 /// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits these
 /// extensions of Ottla.
-const OUR_FIELDS: [&str; 17] = [
+const OUR_FIELDS: [&str; 19] = [
+    ", wants_dropping_count: false",
+    ", dropping_delivery_count: 0",
     ", is_doubted: false",
     ", log_epoch: -1",
     ", continued_broker_epoch: -1, applied_metadata: \"\"",

@@ -41,6 +41,9 @@ pub struct ShareFetchRequest<'a> {
     pub topics: Array<'a, FetchTopic<'a>>,
     /// The partitions to remove from the share session, grouped by topic.
     pub forgotten_topics_data: Array<'a, ForgottenTopic<'a>>,
+    /// `true` if the response is to have `dropping_delivery_count`. Only Ottla knows the field.
+    #[kafka(tag = 20000)]
+    pub wants_dropping_count: bool,
 }
 
 /// The partitions of one topic to acquire records from.
@@ -97,6 +100,10 @@ pub struct ShareFetchResponse<'a> {
     pub responses: Array<'a, ShareFetchableTopicResponse<'a>>,
     /// The addresses of the brokers that `current_leader` names as leaders of partitions.
     pub node_endpoints: Array<'a, NodeEndpoint<'a>>,
+    /// The delivery count from which a released record is dropped without a dead letter; 0 if the group has a topic for
+    /// those, or the request hasn't asked.
+    #[kafka(tag = 20000)]
+    pub dropping_delivery_count: i16,
 }
 
 /// The acquired records of one topic.

@@ -115,7 +115,7 @@ impl Letter {
     }
 
     /// Returns the checksum of the job; `None` in the letters of Apache Kafka, and of Ottla before 0.42.0.
-    fn checksum(&self) -> Option<&[u8]> {
+    pub fn checksum(&self) -> Option<&[u8]> {
         let (_, value) = self.record.headers.iter().rfind(|(key, _)| key[..] == *CHECKSUM_HEADER)?;
         value.as_deref()
     }

@@ -1,6 +1,6 @@
 //! Reads jobs from the partitions that they came from, for letters without a copy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::{Client, Consumer, ConsumerConfig, ConsumerRecord, ErrorCode, Offset, PollError, Start, TopicPartition};
 
@@ -15,12 +15,19 @@ pub(super) struct Originals {
     consumer: Consumer,
     /// The number of partitions of each topic so far; 0 for a topic that is missing or internal.
     partition_counts: BTreeMap<String, usize>,
+    /// The names that no kept deleted topic has.
+    not_kept: BTreeSet<String>,
 }
 
 impl Originals {
     pub fn new(client: &Client) -> Originals {
         let config = ConsumerConfig { until_end: true, max_partition_bytes: 64 << 10, ..ConsumerConfig::default() };
-        Originals { client: client.clone(), consumer: client.consumer(config), partition_counts: BTreeMap::new() }
+        Originals {
+            client: client.clone(),
+            consumer: client.consumer(config),
+            partition_counts: BTreeMap::new(),
+            not_kept: BTreeSet::new(),
+        }
     }
 
     /// Returns whether `partition` can take jobs. A producer would create a missing topic.
@@ -32,20 +39,25 @@ impl Originals {
                 Some((_, Err(refusal))) if !MISSING.contains(&refusal.code) => return Err(refusal.into()),
                 _ => 0,
             };
-            // Apache Kafka keeps no deleted topics, and doesn't know the request.
-            if count == 0
-                && self
-                    .client
-                    .admin()
-                    .list_deleted_topics(Some(&partition.topic))
-                    .await
-                    .is_ok_and(|kept| !kept.is_empty())
-            {
-                return Err(RedriveError::DeletedTopic(partition.topic.clone()));
+            if count == 0 {
+                self.check_not_kept(&partition.topic).await?;
             }
             self.partition_counts.insert(partition.topic.clone(), count);
         }
         Ok(usize::try_from(partition.partition.0).is_ok_and(|index| index < self.partition_counts[&partition.topic]))
+    }
+
+    /// Fails if a deleted topic with this name is kept, whose undelete may bring jobs back.
+    pub async fn check_not_kept(&mut self, topic: &str) -> Result<(), RedriveError> {
+        if self.not_kept.contains(topic) {
+            return Ok(());
+        }
+        // Apache Kafka keeps no deleted topics, and doesn't know the request.
+        if self.client.admin().list_deleted_topics(Some(topic)).await.is_ok_and(|kept| !kept.is_empty()) {
+            return Err(RedriveError::DeletedTopic(topic.to_owned()));
+        }
+        self.not_kept.insert(topic.to_owned());
+        Ok(())
     }
 
     /// Returns the record at `offset`; `None` if the partition doesn't have it.

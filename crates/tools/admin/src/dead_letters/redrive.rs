@@ -19,8 +19,7 @@ use super::originals::Originals;
 use super::progress::{LISTED_MAX, MARK_KEY, PartitionProgress};
 use super::progress_group::PREFIX;
 use super::topic_check::TOPIC_KEY;
-use crate::config_keys::value_of;
-use crate::groups::new_queue::ISOLATION_KEY;
+use crate::config_keys::{ISOLATION_KEY, value_of};
 
 /// The largest number of records that one round reads from the dead-letter topic.
 const ROUND_RECORDS: usize = 1_000;
@@ -290,6 +289,10 @@ impl Redrive {
         } else {
             letter.job(self.original_of(&letter).await?.as_ref())
         };
+        if fate == RedriveDecision::JobGone && letter.checksum().is_some() {
+            // No later run would try again, although the job may lie in an earlier topic of that name.
+            self.originals.check_not_kept(&letter.source.topic).await?;
+        }
         Ok(Some((HandledLetter { id: letter.id, source: letter.source, fate }, job)))
     }
 

@@ -1,14 +1,24 @@
 //! The settings that keep a queue from running aborted jobs, and from dropping failed ones. Kafka's defaults do both.
 
+use client::links::MIRROR;
 use client::{Admin, Config, ConfigOrigin, ConfigResource, ErrorCode, NewTopic, RequestError};
 use record::topic_name::MAX_TOPIC_NAME_LEN;
 
-use crate::config_keys::value_of;
+use crate::config_keys::{ISOLATION_KEY, value_of};
 use crate::dead_letters::{ENABLE_KEY, TOPIC_KEY, topic_prefix};
 
-/// The config of a share group that decides whether it gets the records of aborted transactions.
-pub const ISOLATION_KEY: &str = "share.isolation.level";
 const READ_COMMITTED: &str = "read_committed";
+
+/// The reason why a new queue has not got all its configs.
+#[derive(Debug, thiserror::Error)]
+enum Obstacle {
+    #[error("the topic `{0}` is a mirror, which takes no dead letters")]
+    Mirror(String),
+    #[error("the topic `{0}` exists, and lacks {ENABLE_KEY}=true")]
+    NotEnabled(String),
+    #[error(transparent)]
+    Request(#[from] RequestError),
+}
 
 /// The result of [`set_up`].
 #[derive(Debug, Default)]
@@ -16,7 +26,7 @@ pub struct QueueSetup {
     /// The configs that the queue has got.
     configs: Vec<(String, String)>,
     /// The reason why the queue has not got all of them.
-    obstacle: Option<String>,
+    obstacle: Option<Obstacle>,
 }
 
 impl QueueSetup {
@@ -37,7 +47,7 @@ impl QueueSetup {
 pub async fn set_up(queue: &str, admin: &Admin) -> QueueSetup {
     match try_set_up(queue, admin).await {
         Ok(setup) => setup,
-        Err(error) => QueueSetup { configs: Vec::new(), obstacle: Some(error.to_string()) },
+        Err(error) => QueueSetup { configs: Vec::new(), obstacle: Some(error.into()) },
     }
 }
 
@@ -70,15 +80,18 @@ async fn try_set_up(queue: &str, admin: &Admin) -> Result<QueueSetup, RequestErr
 }
 
 /// Creates the dead-letter topic `name`, or checks that the topic with this name takes dead letters.
-async fn provide_topic(name: &str, admin: &Admin) -> Result<(), String> {
+async fn provide_topic(name: &str, admin: &Admin) -> Result<(), Obstacle> {
     let topic = NewTopic { configs: vec![(ENABLE_KEY.to_owned(), "true".to_owned())], ..NewTopic::new(name) };
-    let created = admin.create_topics(&[topic]).await.map_err(|error| error.to_string())?;
+    let created = admin.create_topics(&[topic]).await?;
     let Some(refusal) = created.into_iter().find_map(|(_, outcome)| outcome.err()) else { return Ok(()) };
 
     let configs = admin.describe_configs(&ConfigResource::Topic(name.to_owned())).await;
     match configs {
+        Ok(configs) if value_of(&configs, MIRROR).is_some_and(|link| !link.is_empty()) => {
+            Err(Obstacle::Mirror(name.to_owned()))
+        }
         Ok(configs) if value_of(&configs, ENABLE_KEY) == Some("true") => Ok(()),
-        Ok(_) => Err(format!("the topic `{name}` exists, and lacks {ENABLE_KEY}=true")),
+        Ok(_) => Err(Obstacle::NotEnabled(name.to_owned())),
         // Another worker has just created it, and the broker that was asked doesn't know it yet.
         Err(error)
             if refusal.code == ErrorCode::TOPIC_ALREADY_EXISTS
@@ -86,7 +99,7 @@ async fn provide_topic(name: &str, admin: &Admin) -> Result<(), String> {
         {
             Ok(())
         }
-        Err(_) => Err(refusal.to_string()),
+        Err(_) => Err(RequestError::from(refusal).into()),
     }
 }
 

@@ -16,6 +16,8 @@ pub struct ShareRecord {
     /// The time for which the record is locked, from its acquisition or its last renewal on
     /// (`share.record.lock.duration.ms`).
     pub lock_duration: Duration,
+    /// `true` if this is the last delivery, and the group has no dead-letter topic. Only Ottla tells that.
+    pub is_dropped_if_released: bool,
     pub(super) leader: BrokerId,
     pub(super) topic_id: TopicId,
     /// The number of the fetch that acquired the record, which tells this delivery from a later one.

@@ -77,6 +77,7 @@ fn fetch_request<'a>(
         is_renew_ack: false,
         topics: topics.collect(),
         forgotten_topics_data: forgotten.collect(),
+        wants_dropping_count: true,
     }
 }
 
@@ -123,6 +124,7 @@ fn read_fetched(
 ) -> Result<SessionResponse, RequestError> {
     let response = frame.read::<ShareFetchResponse<'_>>()?;
     let mut read = begin(response.error_code, response.error_message, response.acquisition_lock_timeout_ms, subject)?;
+    read.dropping_delivery_count = Some(response.dropping_delivery_count).filter(|count| *count > 0);
     for topic in &response.responses {
         for data in &topic.partitions {
             let id = PartitionId { topic_id: topic.topic_id, index: PartitionIndex(data.partition_index) };

@@ -61,6 +61,8 @@ pub(super) struct FetchPlan {
 #[derive(Debug, Default)]
 pub(super) struct SessionResponse {
     pub(super) lock_duration: Duration,
+    /// The delivery count from which a released record is dropped; `None` with dead letters, or if that is unknown.
+    pub(super) dropping_delivery_count: Option<i16>,
     pub(super) acknowledged: BTreeMap<PartitionId, Result<(), Refusal>>,
     /// In the order of the response. Partitions without news may be missing.
     pub(super) fetched: Vec<(PartitionId, Result<Acquired, Refusal>)>,

@@ -360,7 +360,13 @@ impl ShareState {
                         session.send_by(now + LINGER);
                     }
                     let held = session.held.entry(id).or_insert_with(|| HeldRecords::new(id, Arc::clone(topic)));
-                    self.take_acquired((leader, id, held), acquired, response.lock_duration, now);
+                    self.take_acquired(
+                        (leader, id, held),
+                        acquired,
+                        response.lock_duration,
+                        response.dropping_delivery_count,
+                        now,
+                    );
                 }
                 Err(refusal) => {
                     failed.insert(id);
@@ -380,6 +386,7 @@ impl ShareState {
         (leader, id, held): (BrokerId, PartitionId, &mut HeldRecords),
         acquired: Acquired,
         lock_duration: Duration,
+        dropping_delivery_count: Option<i16>,
         now: Instant,
     ) {
         self.empty_fetches = 0;
@@ -393,7 +400,16 @@ impl ShareState {
         let (fetch, topic_id) = (self.fetches, id.topic_id);
         for (record, delivery_count) in acquired.records {
             held.lock(record.offset, RecordLock { fetch, expires: now + lock_duration });
-            self.arrived.push_back(ShareRecord { record, delivery_count, lock_duration, leader, topic_id, fetch });
+            let is_dropped_if_released = dropping_delivery_count.is_some_and(|count| delivery_count >= count);
+            self.arrived.push_back(ShareRecord {
+                record,
+                delivery_count,
+                lock_duration,
+                is_dropped_if_released,
+                leader,
+                topic_id,
+                fetch,
+            });
         }
         let corrupt = |(offset, damage)| PollError::Corrupt { partition: id.named(&held.topic), offset, damage };
         self.keep_error(acquired.damage.map(corrupt));

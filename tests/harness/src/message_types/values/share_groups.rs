@@ -28,14 +28,15 @@ structs! {
 
     share_fetch::ShareFetchRequest<'static> {
         group_id, member_id, share_session_epoch, max_wait_ms, min_bytes, max_bytes, max_records, batch_size,
-        share_acquire_mode, is_renew_ack, topics, forgotten_topics_data,
+        share_acquire_mode, is_renew_ack, topics, forgotten_topics_data; wants_dropping_count = false
     }
     share_fetch::FetchTopic<'static> { topic_id, partitions }
     share_fetch::FetchPartition<'static> { partition_index, acknowledgement_batches }
     share_fetch::AcknowledgementBatch<'static> { first_offset, last_offset, acknowledge_types }
     share_fetch::ForgottenTopic<'static> { topic_id, partitions }
     share_fetch::ShareFetchResponse<'static> {
-        throttle_time_ms, error_code, error_message, acquisition_lock_timeout_ms, responses, node_endpoints,
+        throttle_time_ms, error_code, error_message, acquisition_lock_timeout_ms, responses, node_endpoints;
+        dropping_delivery_count = 0
     }
     share_fetch::ShareFetchableTopicResponse<'static> { topic_id, partitions }
     share_fetch::PartitionData<'static> {

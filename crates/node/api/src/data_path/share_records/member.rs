@@ -38,6 +38,11 @@ impl<'a> ShareMember<'a> {
         Ok(ShareMember { group, id: id.ok_or(ErrorCode::INVALID_REQUEST)? })
     }
 
+    /// Returns the delivery count from which the member's group drops a released record, for the response.
+    pub fn dropping_delivery_count(&self, call: &Call<'_>) -> i16 {
+        call.node.queues.dropping_delivery_count(self.group, call.view.image()).unwrap_or(0)
+    }
+
     /// Returns the time for which the member holds a record, for the response.
     pub fn lock_duration_ms(&self, call: &Call<'_>) -> i32 {
         i32::try_from(call.node.queues.lock_duration(self.group, call.view.image()).as_millis()).unwrap_or(i32::MAX)

@@ -33,6 +33,7 @@ struct ShareFetchResponder {
     responder: Responder,
     listener: usize,
     lock_duration_ms: i32,
+    dropping_delivery_count: i16,
 }
 
 /// Decodes the request in `body`, and handles it.
@@ -92,8 +93,13 @@ fn begin(call: &Call<'_>, request: &ShareFetchRequest<'_>, max_wait: Duration) -
             authorization.check(Operation::Read, Resource::topic(topic))
         });
     }
-    let (node, listener) = (Arc::clone(call.node), call.connection.listener);
-    let responder = ShareFetchResponder { node, responder, listener, lock_duration_ms: member.lock_duration_ms(call) };
+    let responder = ShareFetchResponder {
+        node: Arc::clone(call.node),
+        responder,
+        listener: call.connection.listener,
+        lock_duration_ms: member.lock_duration_ms(call),
+        dropping_delivery_count: if request.wants_dropping_count { member.dropping_delivery_count(call) } else { 0 },
+    };
     let mut timers = RequestTimers::start(max_wait);
     Ok(HandlerResult::Later(Box::pin(async move {
         let acknowledged = applied.stored(&mut timers).await;
@@ -179,8 +185,13 @@ impl ShareFetchResponder {
         });
         let (responses, acquisition_lock_timeout_ms) = (topics.collect(), self.lock_duration_ms);
         let node_endpoints = leaders.into_endpoints();
-        let response =
-            ShareFetchResponse { acquisition_lock_timeout_ms, responses, node_endpoints, ..Default::default() };
+        let response = ShareFetchResponse {
+            acquisition_lock_timeout_ms,
+            responses,
+            node_endpoints,
+            dropping_delivery_count: self.dropping_delivery_count,
+            ..Default::default()
+        };
         if is_in_debt {
             return self.responder.respond_in_debt_with(&response, outbox);
         }

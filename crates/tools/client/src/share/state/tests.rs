@@ -103,7 +103,7 @@ impl Fixture {
     /// Confirms all acknowledgements of `request`.
     fn respond(&mut self, request: &SessionRequest, fetched: Vec<(PartitionId, Result<Acquired, Refusal>)>) {
         let acknowledged = request.acknowledgements.iter().map(|sent| (sent.id, Ok(()))).collect();
-        let response = SessionResponse { lock_duration: LOCK, acknowledged, fetched };
+        let response = SessionResponse { lock_duration: LOCK, dropping_delivery_count: None, acknowledged, fetched };
         self.state.take_response(request, Ok(response), self.now, &|_| PAUSE);
     }
 

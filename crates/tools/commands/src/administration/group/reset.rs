@@ -120,14 +120,19 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
     };
     let targets = targets(args, &stored.topics, admin).await?;
     let ResetPlan { changes, obstacle } = reset::plan(targets, &stored, admin).await?;
+    let is_new_queue = stored.kind == OffsetKind::ShareStart && stored.described.is_none();
     if !args.execute {
         if let Some(obstacle) = obstacle {
             writeln!(io::stderr(), "warning: --execute would be refused: {}", on_one_line(&obstacle.to_string()))?;
         }
+        if is_new_queue && !output.json {
+            let note = "--execute gives the new queue read_committed and a dead-letter topic, unless it has others";
+            output.line(note, &Value::Null)?;
+        }
         return show(&changes, None, output);
     }
     obstacle.map_or(Ok(()), Err)?;
-    if stored.kind == OffsetKind::ShareStart && stored.described.is_none() {
+    if is_new_queue {
         set_up_queue(&args.group, admin, output).await?;
     }
     let outcomes = stored.replace(reset::new_offsets(&changes), admin).await?;

@@ -75,7 +75,7 @@ pub async fn run(
     let mut consumer = client.share_consumer(ShareConfig { strict_limit, ..ShareConfig::new(name) });
     consumer.subscribe(&topics);
     let mut worker = QueueWorker {
-        member: QueueMember { consumer, signals, delivery_limit, exhausted: 0 },
+        member: QueueMember { consumer, signals, delivery_limit, drops_jobs, dropped: 0 },
         handler,
         decoding: RecordDecoding::new(args.decoding(formatter), registry),
         left: args.max.unwrap_or(u64::MAX),
@@ -87,10 +87,10 @@ pub async fn run(
         command.release_held(&mut worker.member);
     }
     // Also after an error, so that the unfinished records go to other members at once.
-    let exhausted = worker.member.exhausted;
+    let dropped = worker.member.dropped;
     worker.member.close().await;
 
-    let dropped = (drops_jobs && exhausted > 0).then(|| dropped_jobs(name, exhausted));
+    let dropped = (dropped > 0).then(|| dropped_jobs(name, dropped));
     CommandError::of_all(worked.err().into_iter().chain(dropped))
 }
 

@@ -19,8 +19,10 @@ pub struct QueueMember {
     pub signals: StopRequests,
     /// The number of deliveries after which the group gives a record up, as it was at the start of the worker.
     pub delivery_limit: Option<i64>,
-    /// The number of records that this member has released in their last delivery.
-    pub exhausted: u64,
+    /// `true` if the group's configs had no dead-letter topic at the start. Apache Kafka tells that only there.
+    pub drops_jobs: bool,
+    /// The number of records that this member has released in their last delivery, and that got no dead letter.
+    pub dropped: u64,
 }
 
 /// A receiver of Ctrl-C and SIGTERM that remembers them, so that it doesn't matter which wait has caught one.
@@ -57,14 +59,15 @@ impl QueueMember {
 
     /// Notes that a record goes back to the queue, now or when the member closes.
     pub fn note_release(&mut self, delivery: &ShareRecord) {
-        if self.is_last(delivery) {
-            self.exhausted += 1;
+        if delivery.is_dropped_if_released || (self.drops_jobs && self.is_last(delivery)) {
+            self.dropped += 1;
         }
     }
 
     /// Returns whether the group gives the record up unless this delivery succeeds.
     pub fn is_last(&self, delivery: &ShareRecord) -> bool {
-        self.delivery_limit.is_some_and(|limit| i64::from(delivery.delivery_count) >= limit)
+        let is_at_limit = self.delivery_limit.is_some_and(|limit| i64::from(delivery.delivery_count) >= limit);
+        is_at_limit || delivery.is_dropped_if_released
     }
 
     /// Waits until the acknowledgements are stored, or a signal comes. A failure is only a warning, because the records

@@ -2,7 +2,7 @@
 
 use admin::config_keys::value_of;
 use admin::dead_letters;
-use admin::groups::new_queue;
+use admin::groups::{check_readable, new_queue};
 use client::{Admin, AnyGroup, ConfigResource, ErrorCode, OffsetSpec, TopicPartition};
 
 use super::member::warn;
@@ -39,7 +39,10 @@ pub async fn check(admin: &Admin, queue: &str, topics: &[&str]) -> Result<QueueA
             return Err(CommandError::failed(message).with_hint(Some(hint)));
         }
         Some(Err(refusal)) if refusal.code == ErrorCode::GROUP_ID_NOT_FOUND => {
-            warnings.extend(new_queue::set_up(queue, admin).await.warning(queue));
+            // A worker that can get no jobs must leave nothing behind. No broker tells the rights on a missing group.
+            if check_readable(topics, admin).await.is_ok() {
+                warnings.extend(new_queue::set_up(queue, admin).await.warning(queue));
+            }
         }
         // The join reports other refusals.
         Some(Err(_)) | None => {}
