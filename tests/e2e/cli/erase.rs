@@ -98,7 +98,7 @@ fn the_receipt_names_what_was_not_erased() {
     fs::write(quarantine.join("00000000000000000000-0-92"), broker.segment("customers", 0)).unwrap();
     let orders = broker.segment("orders", 0);
 
-    let receipt = erase(&broker, "--key alice --topic customers orders --execute", 0);
+    let receipt = erase(&broker, "--key alice --topic customers orders --execute", 1);
     let expected = format!(
         "records topic `orders`\ntombstones the tombstones in topic `customers`, which have only the key\n\
          fork fork `drill`\ntopic topic `clicks`\nkept_topic deleted topic `old`\n\
@@ -112,7 +112,7 @@ fn the_receipt_names_what_was_not_erased() {
     // A record that consumers no longer get is still in its segment.
     write(&broker, "orders -K", "bob:stays");
     on(&broker, "topic delete-records orders --partition 0 --before 1");
-    assert!(places(&erase(&broker, "--key alice --topic orders --execute", 0)).contains("topic topic `orders`"));
+    assert!(places(&erase(&broker, "--key alice --topic orders --execute", 4)).contains("topic topic `orders`"));
     let remedy = receipt["may_remain"][0]["remedy"].as_str().unwrap();
     on(&broker, remedy.strip_prefix("ottla ").unwrap());
 }
@@ -155,7 +155,7 @@ fn a_mirror_is_only_compacted_and_an_internal_topic_is_refused() {
     assert_eventually!(!files_with_secret(&standby.data_dir()).is_empty(), "{}", standby.stderr());
     let offsets = || run(&mut ottla(&standby, &["consume", "customers", "-K"]), b"").stdout;
     assert_eventually!(!offsets().is_empty(), "{}", standby.stderr());
-    assert!(places(&erase(&standby, ERASE, 0)).starts_with("records topic `customers`\nmirror cluster "));
+    assert!(places(&erase(&standby, ERASE, 1)).starts_with("records topic `customers`\nmirror cluster "));
 
     assert!(places(&erase(&source, ERASE, 0)).contains("mirror the mirrors of link `old`"));
     assert_eventually!(offsets().ends_with(b"alice:\n"), "{}", standby.stderr());

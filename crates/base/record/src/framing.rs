@@ -97,6 +97,12 @@ impl<'a> Framed<'a> {
         }
     }
 
+    /// Returns whether the data has the size of a binary Long or UUID, whose first bytes may only look like an id.
+    pub fn may_be_long_or_uuid(&self) -> bool {
+        const PREFIX_LEN: usize = 5;
+        !self.has_id_in_header() && matches!(PREFIX_LEN + self.payload.len(), 8 | 16)
+    }
+
     /// Returns whether the id comes from a header.
     pub fn has_id_in_header(&self) -> bool {
         self.indexes.is_some()

@@ -42,6 +42,18 @@ pub fn compact(json: &str) -> String {
     out + &json[kept_from..]
 }
 
+/// Returns valid `json` on one line, with a space after each comma and colon, as Python writes it.
+pub fn spaced(json: &str) -> String {
+    let mut out = String::with_capacity(json.len());
+    for token in tokens(json) {
+        out.push_str(token);
+        if matches!(token, "," | ":") {
+            out.push(' ');
+        }
+    }
+    out
+}
+
 /// Returns the tokens of valid `json`: each string with its quotes, and every other character but white space.
 fn tokens(json: &str) -> impl Iterator<Item = &str> {
     let mut rest = json;

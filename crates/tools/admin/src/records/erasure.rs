@@ -61,16 +61,19 @@ impl TopicSearch {
         let configs = TopicConfigs(&configs);
         if configs.is_compacted() && !configs.is_mirror() {
             let deletion = KeyDeletion::plan(client, registry, name, keys).await?;
-            let (topic, found) = (deletion.topic().clone(), deletion.found.clone());
-            let forms = forms(registry, name, keys, &found).await?;
+            let topic = deletion.topic().clone();
+            let found = deletion.found.clone();
+            let forms = forms(registry, name, keys, &found, &deletion.lookalikes).await?;
             return Ok(TopicSearch { topic, found, remedy: Remedy::Delete(deletion), forms });
         }
-        let found = key_deletion::find(&mut reader, registry, keys).await?;
+
+        let key_deletion::FoundKeys { stored: found, lookalikes } =
+            key_deletion::find(&mut reader, registry, keys).await?;
         let has_tombstones = configs.is_compacted() && found.iter().all(|stored| stored.is_deleted);
-        let (remedy, forms) = match has_tombstones {
-            true => (Remedy::Compact, forms(registry, name, keys, &found).await?),
-            false => (Remedy::None, Vec::new()),
-        };
-        Ok(TopicSearch { topic, found, remedy, forms })
+        if !has_tombstones {
+            return Ok(TopicSearch { topic, found, remedy: Remedy::None, forms: Vec::new() });
+        }
+        let forms = forms(registry, name, keys, &found, &lookalikes).await?;
+        Ok(TopicSearch { topic, found, remedy: Remedy::Compact, forms })
     }
 }

@@ -24,6 +24,7 @@ use crate::topics::configs::{TopicConfigs, span};
 use crate::topics::registry_topic::SchemaLoss;
 pub use error::KeyDeletionError;
 pub use json_text::is_same_json;
+pub(super) use search::FoundKeys;
 pub use search::StoredKey;
 pub use wanted::WantedKey;
 
@@ -40,6 +41,8 @@ pub struct KeyDeletion {
     topic: Topic,
     /// The stored forms of the keys, sorted by partition.
     pub found: Vec<StoredKey>,
+    /// The bytes of other keys that would be wanted ones without their schemas.
+    pub(super) lookalikes: BTreeSet<Vec<u8>>,
     /// The keys that no record has.
     pub missing: Vec<WantedKey>,
     /// Sentences on the time at which the tombstones take effect; none if no tombstone is needed.
@@ -64,11 +67,11 @@ impl KeyDeletion {
             let configs = visible_configs(&admin, &topic.name).await?;
             let configs = configs.as_deref().map(TopicConfigs);
             configs.map_or(Ok(()), |configs| check_configs(&topic.name, configs))?;
-            let found = find(&mut reader, registry, keys).await?;
+            let FoundKeys { stored: found, lookalikes } = find(&mut reader, registry, keys).await?;
             let matched: BTreeSet<usize> = found.iter().flat_map(|stored| &stored.matches).copied().collect();
             let missing = keys.iter().enumerate().filter(|(index, _)| !matched.contains(index));
             let missing = missing.map(|(_, key)| key.clone()).collect();
-            let mut plan = KeyDeletion { topic, found, missing, notes: Vec::new() };
+            let mut plan = KeyDeletion { topic, found, lookalikes, missing, notes: Vec::new() };
             if plan.live().next().is_some() {
                 plan.notes = plan.open_transactions(client).await?;
                 plan.notes.push(compaction_note(configs));
@@ -167,14 +170,14 @@ impl KeyDeletion {
     }
 }
 
-/// Returns the stored forms of `keys` in the topic of `reader`, sorted by partition.
+/// Returns the stored forms of `keys` in the topic of `reader`.
 pub(super) async fn find(
     reader: &mut BatchReader,
     registry: &Registry,
     keys: &[WantedKey],
-) -> Result<Vec<StoredKey>, KeyDeletionError> {
+) -> Result<FoundKeys, KeyDeletionError> {
     let found = search::find(reader, registry, keys).await?;
-    key_types::check(registry, keys, &found).await.map(|()| found)
+    key_types::check(registry, keys, &found.stored).await.map(|()| found)
 }
 
 /// Refuses the topics that the cluster itself writes, and a user who may not read or write.

@@ -18,12 +18,13 @@ pub struct KeyForm {
 }
 
 /// Returns the forms of `keys` in `topic`: those that were `found`, those without a schema, and those under each schema
-/// of the topic's keys.
+/// of the topic's keys. Nodes compare only bytes, so no form is one of the `lookalikes` unless it was found.
 pub(super) async fn forms(
     registry: &Registry,
     topic: &str,
     keys: &[WantedKey],
     found: &[StoredKey],
+    lookalikes: &BTreeSet<Vec<u8>>,
 ) -> Result<Vec<KeyForm>, RegistryError> {
     let mut forms: BTreeMap<Vec<u8>, BTreeSet<usize>> = BTreeMap::new();
     for stored in found {
@@ -34,10 +35,11 @@ pub(super) async fn forms(
     let mut decoder = Decoder::new(registry.clone());
     for (position, key) in keys.iter().enumerate() {
         let mut of_key = key.plain_forms();
+        of_key.extend(key.usual_layouts().into_iter().map(String::into_bytes));
         if let Some(text) = key.text() {
             of_key.extend(encoded_forms(text, &encoders, &mut decoder).await);
         }
-        for bytes in of_key {
+        for bytes in of_key.into_iter().filter(|bytes| !lookalikes.contains(bytes)) {
             forms.entry(bytes).or_default().insert(position);
         }
     }

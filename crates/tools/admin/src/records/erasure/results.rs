@@ -30,6 +30,7 @@ pub fn results(
     failed: Results,
     if_exists: bool,
 ) -> Results {
+    let is_all_searched = failed.items().iter().all(|topic| topic.status == ItemStatus::NotFound);
     let mut results = failed;
     let mut found_keys = BTreeSet::new();
     let mut left_keys = BTreeSet::new();
@@ -54,6 +55,8 @@ pub fn results(
             ItemResult::left(KEY, key, format!("key `{key}` is not erased from all topics")).tolerated()
         } else if found_keys.contains(&position) {
             ItemResult::done(KEY, key)
+        } else if !is_all_searched {
+            ItemResult::left(KEY, key, format!("key `{key}` may be in a topic that could not be searched")).tolerated()
         } else {
             ItemResult::not_found(KEY, key, format!("key `{key}` was found in no topic, not even as a tombstone"))
         };

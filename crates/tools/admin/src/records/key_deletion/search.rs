@@ -1,12 +1,12 @@
 //! Reads a whole topic, and finds the partitions and the bytes with which it stores the wanted keys.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
 use client::{BatchReader, BatchRequest, Damage, ErrorCode, Offset, PartitionBatches, PartitionIndex, Refusal};
 use record::{Batch, DecompressionLimits, Record};
-use schema::SchemaId;
+use schema::{Framed, SchemaId};
 
 use super::error::KeyDeletionError;
 use super::wanted::{KeyIndex, WantedKey};
@@ -49,10 +49,10 @@ impl StoredKey {
         }
     }
 
-    /// Returns the type and the bytes of the key in words; `None` if these are the bytes that were given for it in
-    /// `keys`.
+    /// Returns the type and the bytes of the key in words; `None` if it has no schema, and the bytes that were given
+    /// for it in `keys`.
     pub fn other_form(&self, keys: &[WantedKey]) -> Option<String> {
-        if keys[self.matches[0]].bytes() == self.bytes {
+        if self.decoded.is_none() && keys[self.matches[0]].bytes() == self.bytes {
             return None;
         }
         let digits = hex::literal(&self.bytes);
@@ -63,21 +63,31 @@ impl StoredKey {
     }
 }
 
+/// The result of a search.
+pub struct FoundKeys {
+    /// The stored forms of the wanted keys, sorted by partition.
+    pub stored: Vec<StoredKey>,
+    /// The bytes of other keys, which have a schema, and without it would be wanted ones.
+    pub lookalikes: BTreeSet<Vec<u8>>,
+}
+
 /// The state of a search.
 struct KeySearch {
     wanted: KeyIndex,
     decoder: Decoder,
     found: BTreeMap<PartitionIndex, BTreeMap<Vec<u8>, StoredKey>>,
+    lookalikes: BTreeSet<Vec<u8>>,
 }
 
-/// Returns the stored forms of `keys` up to the present end of each partition, sorted by partition.
+/// Returns the stored forms of `keys` up to the present end of each partition.
 pub(super) async fn find(
     reader: &mut BatchReader,
     registry: &Registry,
     keys: &[WantedKey],
-) -> Result<Vec<StoredKey>, KeyDeletionError> {
+) -> Result<FoundKeys, KeyDeletionError> {
     let decoder = Decoder::new(registry.clone()).with_patience(SCHEMA_TIME);
-    let mut search = KeySearch { wanted: KeyIndex::new(keys), decoder, found: BTreeMap::new() };
+    let mut search =
+        KeySearch { wanted: KeyIndex::new(keys), decoder, found: BTreeMap::new(), lookalikes: BTreeSet::new() };
     let mut unread = offset_ranges(reader).await?;
     while !unread.is_empty() {
         let round: Vec<_> = unread.drain(..unread.len().min(ROUND_PARTITIONS)).collect();
@@ -101,7 +111,8 @@ pub(super) async fn find(
             unread.extend((fetched.next < offsets.end).then_some((partition, fetched.next..offsets.end)));
         }
     }
-    Ok(search.found.into_values().flat_map(BTreeMap::into_values).collect())
+    let stored = search.found.into_values().flat_map(BTreeMap::into_values).collect();
+    Ok(FoundKeys { stored, lookalikes: search.lookalikes })
 }
 
 /// Returns the offsets to read in each partition that has any. A fetch skips those below the log start offset.
@@ -168,14 +179,15 @@ impl KeySearch {
 
         let mut matches = self.wanted.matches_plain(bytes);
         let mut decoded = None;
-        if matches.is_empty()
-            && self.wanted.reads_schemas()
+        // With its schema in a header, a key has no prefix. So the Avro number 25 has the bytes of the text `2`.
+        if self.wanted.reads_schemas()
             && let Some(framed) = FramedRecord::in_batch(record).key
+            && (matches.is_empty() || framed.has_id_in_header())
         {
             let key = self.decoder.load_and_decode(Side::Key, &framed).await;
             match &key.json {
-                Ok(json) => matches = self.wanted.matches_decoded(json),
-                Err(reason) if record.value.is_some() && self.may_be_wanted(bytes, key.id, reason) => {
+                Ok(json) => matches = self.matches_with_schema(bytes, matches, json),
+                Err(reason) if matches.is_empty() && record.value.is_some() && self.may_be_wanted(&framed, reason) => {
                     return Err(KeyDeletionError::Undecoded { partition, offset, reason: reason.clone() });
                 }
                 Err(_) => {}
@@ -194,16 +206,27 @@ impl KeySearch {
         Ok(())
     }
 
-    /// Returns whether a stored key may be a wanted one, although it wasn't decoded with the schema `id`.
-    fn may_be_wanted(&self, bytes: &[u8], id: SchemaId, reason: &NotDecoded) -> bool {
+    /// Returns the positions of the keys that fit a stored one which is shown as `json`. `plain` has those that fit its
+    /// `bytes`.
+    fn matches_with_schema(&mut self, bytes: &[u8], plain: Vec<usize>, json: &str) -> Vec<usize> {
+        let mut matches = self.wanted.matches_decoded(json);
+        matches.extend(plain.iter().filter(|position| self.wanted.is_exact(**position)));
+        if matches.is_empty() && !plain.is_empty() {
+            self.lookalikes.insert(bytes.to_vec());
+        }
+        matches
+    }
+
+    /// Returns whether a stored key may be a wanted one, although it wasn't decoded with the schema that it names.
+    fn may_be_wanted(&self, framed: &Framed<'_>, reason: &NotDecoded) -> bool {
         let is_schema_missing = match reason {
             NotDecoded::Mismatch(_) => return false,
             NotDecoded::NoSchema(error) => error.is_not_found() || matches!(**error, RegistryError::Absent),
             NotDecoded::NotRequested => true,
         };
 
-        // A Long begins like a schema id: a small one like the id 0, which registries don't give.
-        let is_other_number = self.wanted.has_only_numbers && bytes.len() == size_of::<i64>() && is_schema_missing;
-        id != SchemaId::Number(0) && !is_other_number
+        // A small Long begins like the id 0, which registries don't give.
+        let is_other_binary = is_schema_missing && self.wanted.has_binary_forms && framed.may_be_long_or_uuid();
+        framed.id != SchemaId::Number(0) && !is_other_binary
     }
 }

@@ -1,6 +1,6 @@
 //! The keys that a user names, and their comparison with stored ones. A key is found as Ottla shows it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 
 use serde_json::Value;
@@ -9,6 +9,7 @@ use uuid::Uuid;
 use super::json_text::{NullFields, canonical};
 use crate::escape::{KeptControlChars, escaped};
 use crate::invalid_input::InvalidInput;
+use crate::json_layout;
 use crate::records::{guess, hex};
 
 /// A key as a user names it.
@@ -54,6 +55,12 @@ impl WantedKey {
         forms.push(self.bytes().to_vec());
         forms
     }
+
+    /// Returns the layouts in which the usual libraries write this key, if it is a JSON object or array.
+    pub fn usual_layouts(&self) -> Vec<String> {
+        let json = self.text().filter(|text| plain_json(text).is_some());
+        json.into_iter().flat_map(|json| [json_layout::compact(json), json_layout::spaced(json)]).collect()
+    }
 }
 
 impl fmt::Display for WantedKey {
@@ -80,20 +87,25 @@ pub(super) struct KeyIndex {
     /// The keys that are JSON objects or arrays, for stored keys without a schema.
     by_plain_json: HashMap<String, Vec<usize>>,
     by_decoded_json: HashMap<String, Vec<usize>>,
-    /// `true` if each key that was given as text is a whole number.
-    pub has_only_numbers: bool,
+    /// The positions of the keys that were given as exact bytes.
+    exact: BTreeSet<usize>,
+    /// `true` if a key may be a binary number or UUID.
+    pub has_binary_forms: bool,
 }
 
 impl KeyIndex {
     pub fn new(keys: &[WantedKey]) -> KeyIndex {
-        let has_only_numbers = keys.iter().filter_map(WantedKey::text).all(|text| text.parse::<i64>().is_ok());
-        let mut index = KeyIndex { has_only_numbers, ..KeyIndex::default() };
+        let has_binary_forms = keys.iter().any(|key| key.plain_forms().len() > 1);
+        let mut index = KeyIndex { has_binary_forms, ..KeyIndex::default() };
         for (position, key) in keys.iter().enumerate() {
             for bytes in key.plain_forms() {
                 index.by_bytes.entry(bytes).or_default().push(position);
             }
 
-            let Some(text) = key.text() else { continue };
+            let Some(text) = key.text() else {
+                index.exact.insert(position);
+                continue;
+            };
             if let Some(json) = plain_json(text) {
                 index.by_plain_json.entry(json).or_default().push(position);
             }
@@ -102,6 +114,11 @@ impl KeyIndex {
             }
         }
         index
+    }
+
+    /// Returns whether the key at `position` was given as exact bytes.
+    pub fn is_exact(&self, position: usize) -> bool {
+        self.exact.contains(&position)
     }
 
     /// Returns whether a key may match by the JSON that its schema gives.

@@ -13,9 +13,10 @@ use serde_json::{Value, json};
 use crate::output::OutputFormat;
 
 /// The things that no receipt covers.
-const LIMITS: &str = "Not checked: other keys and values that name the same person, topics that the user may not \
-                      describe, standbys whose links are not connected, copies that consumers or other programs have \
-                      made, and disk blocks that the filesystem has freed.";
+const LIMITS: &str = "Not checked: other keys and values that name the same person, JSON in an unusual layout in \
+                      records that no consumer gets, topics that the user may not describe, standbys whose links are \
+                      not connected, copies that consumers or other programs have made, \
+                      and disk blocks that the filesystem has freed.";
 
 /// All that the command has found and done.
 pub struct Receipt<'a> {
