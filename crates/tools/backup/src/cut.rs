@@ -175,7 +175,7 @@ pub async fn stable_ends(
     }
 }
 
-async fn schema_topic_name(admin: &Admin) -> Result<String, RequestError> {
+pub(crate) async fn schema_topic_name(admin: &Admin) -> Result<String, RequestError> {
     let mut configs = Vec::new();
     for broker in admin.describe_cluster().await?.brokers {
         match timeout(CONFIGS_WITHIN, admin.describe_configs(&ConfigResource::Broker(broker.id))).await {

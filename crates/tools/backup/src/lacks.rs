@@ -109,6 +109,11 @@ impl Manifest {
         is_unexpected.then(|| self.copies_named(&copy.name).filter(is_full).max_by_key(|other| other.first_run))?
     }
 
+    /// Returns whether ACLs may hide topics or groups from the backup whose names it doesn't know.
+    pub fn may_lack_unknown(&self) -> bool {
+        self.has_limited_rights && !self.names_all_hidden
+    }
+
     /// Returns the topics and groups of the cluster that have no copy.
     pub(crate) fn missing_topics(&self) -> Vec<(String, Lack)> {
         let missing = self.failures.iter().filter(|failed| self.current().all(|copy| copy.name != failed.name));
@@ -117,7 +122,7 @@ impl Manifest {
         lacks.extend(self.left_out.iter().map(|name| (name.clone(), Lack::LeftOut)));
         lacks.extend(self.hidden_topics.iter().map(|name| (name.clone(), Lack::HiddenTopic)));
         lacks.extend(self.hidden_groups.iter().map(|name| (name.clone(), Lack::HiddenGroup)));
-        if self.has_limited_rights {
+        if self.may_lack_unknown() {
             lacks.push((String::new(), Lack::Hidden));
         }
         lacks

@@ -32,8 +32,10 @@ pub struct Manifest {
     pub failures: Vec<FailedTopic>,
     /// The names of the cluster's topics that have no copy because the options of the runs left them out.
     pub left_out: Vec<String>,
-    /// `true` if the user of the latest run may not list all topics and groups, so that ACLs may hide some.
+    /// `true` if ACLs hide topics or groups from the user of the latest run, or may do so.
     pub has_limited_rights: bool,
+    /// `true` if that user may list all topics and groups, so that the next two fields have all hidden ones.
+    pub names_all_hidden: bool,
     /// The names of the topics that the user of the latest run may list, but not describe.
     pub hidden_topics: Vec<String>,
     /// The ids of the groups that the user of the latest run may list, but not describe.

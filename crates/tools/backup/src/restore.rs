@@ -76,6 +76,8 @@ pub struct OtherRegistry {
     pub topic: String,
     /// The copy of that topic; `None` if the backup has none.
     pub copy: Option<TopicCopy>,
+    /// `true` if that copy is as new as the restored topics, so that it has the schemas of all their records.
+    pub has_all_schemas: bool,
 }
 
 impl Restore {
@@ -213,8 +215,15 @@ impl RestorePlan {
         manifest: &Manifest,
         present: &HashMap<String, Topic>,
     ) -> Result<Option<OtherRegistry>, BackupError> {
-        let Some(name) = &manifest.schema_topic else { return Ok(None) };
-        if self.topics.is_empty() || self.topics.iter().any(|topic| topic.target.name == *name) {
+        let name = &match &manifest.schema_topic {
+            Some(name) => name.clone(),
+            None if manifest.has_limited_rights => crate::cut::schema_topic_name(admin).await?,
+            None => return Ok(None),
+        };
+        let may_be_hidden = manifest.may_lack_unknown() || manifest.hidden_topics.contains(name);
+        let may_have_registry = manifest.schema_topic.is_some() || may_be_hidden;
+        let is_restored = self.topics.iter().any(|topic| topic.target.name == *name);
+        if !may_have_registry || is_restored || self.topics.is_empty() {
             return Ok(None);
         }
 
@@ -224,6 +233,7 @@ impl RestorePlan {
             (Some(topic), Some(copy)) => topic.id == copy.id,
             _ => admin.describe_cluster().await?.id == manifest.cluster_id && copy.is_none(),
         };
-        Ok((!is_same_registry).then(|| OtherRegistry { topic: name.clone(), copy: copy.cloned() }))
+        let has_all_schemas = copy.is_some_and(|copy| self.topics.iter().all(|topic| topic.copy.time <= copy.time));
+        Ok((!is_same_registry).then(|| OtherRegistry { topic: name.clone(), copy: copy.cloned(), has_all_schemas }))
     }
 }

@@ -61,8 +61,8 @@ fn a_fork_ends_at_a_time_and_its_preview_warns_of_retention() {
     }
     for (until, expected) in [("@999", &[][..]), ("@2000", &["a", "b"][..]), ("@3000", &["a", "b", "c", "late"][..])] {
         let name = format!("until-{}", &until[1..]);
-        let (code, said) = attempt(&broker, &["fork", "t", &name, "--until", until]);
-        assert!(code == 0 && !said.contains("warning"), "{said}");
+        let (code, said) = attempt(&broker, &["fork", "t", &name, "--until", until, "--cut", "early"]);
+        assert!(code == 0 && !said.contains("retention"), "{said}");
         assert_eq!(values(&broker, &name), expected);
     }
     topic(&broker, &["create", "table", "--config", "cleanup.policy=compact"]);

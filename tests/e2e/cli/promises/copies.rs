@@ -2,7 +2,10 @@
 
 use std::fs;
 
+use harness::batch::Record;
+
 use super::{AUTHORIZER, Site};
+use crate::transactions::writer::Writer;
 
 /// Writes each record as a batch of its own, with its value as its timestamp. The third one is from a wrong clock.
 const OUT_OF_ORDER: &str = r#"
@@ -60,6 +63,19 @@ fn one_batch_that_spans_the_time_needs_no_choice_and_is_counted() {
 }
 
 #[test]
+fn a_later_marker_alone_needs_no_choice_of_a_fork() {
+    let site = Site::new(&[]);
+    site.output("ottla topic create events --partitions 1 --config retention.ms=-1");
+    let mut writer = Writer::start(&site.broker, "shop", 60_000);
+    for time in [1_000, 2_000, 9_000] {
+        writer.write_at(Some(time), "events", 0, &[Record::of(time.to_string())]);
+        writer.commit();
+    }
+    site.output("ottla consume events; ottla topic fork events forked --until @5000");
+    assert_eq!(values(&site, "forked"), "1000 2000 ");
+}
+
+#[test]
 fn a_restore_under_another_name_leaves_the_groups_alone() {
     let site = Site::new(&[]);
     site.output("seq 3 | ottla produce orders; ottla consume orders --group billing --max 1; ottla backup copy");
@@ -95,6 +111,55 @@ fn records_are_restored_only_where_their_schema_ids_mean_the_same() {
 }
 
 #[test]
+fn records_whose_schemas_the_backup_lacks_are_not_restored_into_another_registry() {
+    let old = Site::with_logins();
+    old.output(
+        r#"echo '"int"' | ottla schema register first-value -; ottla backup stale
+        echo '"long"' | ottla schema register orders-value -; echo 7 | ottla produce orders --encode
+        ottla backup stale --topic orders
+        ottla user add team <<< $OTTLA_PASSWORD; ottla acl add --user team --do read,describe-configs --topic orders
+        ottla backup of-team --as team --without settings,quotas,users,acls,offsets"#,
+    );
+    let other = Site::new(&[]);
+    other.output(r#"echo '"int"' | ottla schema register a -; echo '"string"' | ottla schema register b -"#);
+    for backup in ["stale", "of-team"] {
+        other.expect(&format!("ottla restore {} --topic orders", old.path().join(backup).display()), 1, "schema id 2");
+    }
+}
+
+#[test]
+fn a_schema_means_the_same_only_with_the_same_references() {
+    let site_with = |money: &str| {
+        let site = Site::new(&[]);
+        site.output(&format!(
+            r#"echo '{{"type":"record","name":"Money","fields":[{{"name":"{money}","type":"int"}}]}}' |
+                ottla schema register money -
+            echo '{{"type":"record","name":"Payment","fields":[{{"name":"sum","type":"Money"}}]}}' |
+                ottla schema register payments-value - --reference Money=money:1"#
+        ));
+        site
+    };
+    let old = site_with("cents");
+    old.output(r#"echo '{"sum":{"cents":50}}' | ottla produce payments --encode; ottla backup copy"#);
+    let restore = format!("ottla restore {} --topic payments", old.path().join("copy").display());
+
+    site_with("euros").expect(&restore, 1, "schema id 2");
+    site_with("cents").output(&restore);
+}
+
+#[test]
+fn records_that_name_a_guid_are_not_restored_without_its_schema() {
+    let old = Site::new(&[]);
+    old.output(
+        r#"echo '"long"' | ottla schema register orders-value -
+        header='{"key":"__value_schema_id","value_hex":"01000102030405060708090a0b0c0d0e0f"}'
+        echo "{\"value_hex\":\"0e\",\"headers\":[$header]}" | ottla produce orders --input json; ottla backup copy"#,
+    );
+    let restore = format!("ottla restore {} --topic orders", old.path().join("copy").display());
+    Site::new(&[]).expect(&restore, 1, "00010203-0405-0607-0809-0a0b0c0d0e0f");
+}
+
+#[test]
 fn a_backup_names_what_acls_hide_and_is_not_complete() {
     let site = Site::with_logins();
     site.output(
@@ -110,6 +175,8 @@ fn a_backup_names_what_acls_hide_and_is_not_complete() {
     let ended = site.expect(&backup("partial"), 0, r#""complete":false"#);
     assert!(["`payroll`", "`auditors`"].iter().all(|name| ended.stdout.contains(name)), "{}", ended.report());
     site.expect("ottla backup verify partial", 0, "`payroll`");
+    // 0.41.0 knows only this field.
+    site.output(r#"grep -E '"has_limited_rights": ?true' partial/manifest.json"#);
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn a_run_keeps_the_copy_of_a_log_that_its_broker_has_lost() {
 }
 
 #[test]
-fn a_restore_keeps_the_schemas_compacted_and_warns_of_those_of_another_cluster() {
+fn a_restore_keeps_the_schemas_compacted_and_their_deletion_fails_the_check() {
     let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
     Connection::open(&source).create_topic_with("_schemas", 1, &[("cleanup.policy", "compact")]);
     Connection::open(&source).create_topic_with("table", 1, &[("cleanup.policy", "compact")]);
@@ -119,7 +119,6 @@ fn a_restore_keeps_the_schemas_compacted_and_warns_of_those_of_another_cluster()
         fields(&plan, "topic", "configs"),
         ["compact", "delete"].map(|policy| json!({"cleanup.policy": policy}))
     );
-    assert_warns(&backup.restore(&target, &["--skip-existing"]), "wrong schemas");
     objects(&target, &["topic", "delete", "_schemas", "--lose-schemas"]);
     let (code, said) = ended(&target, &["cluster", "--check"]);
     assert!(code == Some(1) && said.contains("`ottla topic undelete _schemas`"), "{said}");

@@ -15,7 +15,7 @@ use crate::transactions::writer::Writer;
 
 /// Restores `input` under the name `to`, and returns the offsets of the group `readers` and the share group `workers`.
 fn restored_offsets(backup: &Backup, broker: &Broker, to: &str, options: &[&str]) -> (i64, i64) {
-    backup.restore(broker, &[&["--topic", "input", "--to", to], options].concat());
+    backup.restore(broker, &[&["--topic", "input", "--to", to, "--with-offsets"], options].concat());
     let mut connection = Connection::open(broker);
     (committed(&mut connection, "readers", to)[0], start_offset(&mut connection, "workers", to, 0).unwrap())
 }
@@ -70,7 +70,7 @@ fn a_run_of_one_topic_gives_its_groups_no_offsets_that_are_ahead_of_the_other_co
     assert_warns(&backup.copy(&broker, &["--topic", "input"]), "may have written to `output`");
     let listed = objects(&broker, &["backup", "list", &backup.path]);
     assert_eq!(fields(&listed, "topic", "lacks"), [json!(["older_offsets"]), json!(["stale"])]);
-    backup.restore(&broker, &["--topic", "input", "--to", "copy"]);
+    backup.restore(&broker, &["--topic", "input", "--to", "copy", "--with-offsets"]);
     assert_eq!(committed(&mut Connection::open(&broker), "readers", "copy")[0], 1);
 }
 
@@ -100,5 +100,5 @@ fn no_record_is_copied_without_the_schema_that_was_stored_before_it() {
     });
     assert!(counts.iter().all(|(schemas, orders)| schemas >= orders), "{counts:?}");
     assert_warns(&backup.copy(&broker, &["--topic", "orders"]), "records may lack their schemas");
-    assert_warns(&backup.restore(&broker_with(&[]), &["--topic", "orders"]), "--topic ids restores them");
+    assert_warns(&backup.restore(&broker_with(&[]), &["--topic", "orders"]), "records may lack their schemas");
 }

@@ -73,7 +73,7 @@ fn a_run_adds_what_is_new_and_keeps_what_the_cluster_has_deleted() {
     write(&broker, "orders", 0, &["of", "the", "second", "topic", "with", "this", "name"]);
     assert_warns(&backup.copy(&broker, &[]), "no longer has the topic of copy `orders@1`");
     assert_eq!(states(&backup, &broker), json!({"orders@1": "deleted", "orders@5": "current"}));
-    backup.restore(&broker, &["--topic", "orders@1", "--to", "first"]);
+    backup.restore(&broker, &["--topic", "orders@1", "--to", "first", "--with-offsets"]);
     assert_eq!(values(&broker, "first"), ["a", "b"]);
     assert_eq!(committed(&mut connection, "readers", "first")[0], 4);
     objects(&broker, &["backup", "verify", &backup.path]);

@@ -33,6 +33,7 @@ fn broker_behind_proxy() -> (Broker, String, Arc<Mutex<Faults>>) {
     let broker = broker_with(&[&format!("advertised.listeners=PLAINTEXT://{address}")]);
     let faults = proxy.serve(broker.bootstrap(), Faults::none());
     ["jobs", "orders"].into_iter().for_each(|topic| Connection::open(&broker).create_topic(topic, 1));
+    objects(&broker, &["config", "alter", "--group", "workers", "--set", "errors.deadletterqueue.topic.name="]);
     objects(
         &broker,
         &["group", "reset", "workers", "--type", "share", "--topic", "jobs", "--to-earliest", "--execute"],

@@ -58,7 +58,8 @@ fn until_brings_the_records_up_to_the_time_with_the_topics_configs_and_offsets_o
     assert_eq!((committed(&mut restored, "readers", "orders")[0], restored.latest_offset("orders", 0)), (1, Ok(3)));
     assert_eq!(committed(&mut restored, "newcomers", "orders")[0], 0, "without an offset the group would skip records");
 
-    let early = backup.restore(&target, &["--topic", "orders", "--to", "early", "--until", &before_all_runs]);
+    let early = ["--topic", "orders", "--to", "early", "--with-offsets", "--until", &before_all_runs];
+    let early = backup.restore(&target, &early);
     assert_warns(&early, "the backup has no run before");
     assert_eq!(fields(&early, "topic", "lacks"), [json!([])]);
     assert_eq!((values(&target, "early"), committed(&mut restored, "readers", "early")[0]), (vec!["first".into()], 0));
@@ -66,7 +67,7 @@ fn until_brings_the_records_up_to_the_time_with_the_topics_configs_and_offsets_o
     let pruned =
         objects(&source, &["backup", "prune", &backup.path, "--runs-before", &before_the_accident, "--execute"]);
     assert_eq!(fields(&pruned, "runs", "runs"), [1]);
-    let again = ["--topic", "orders", "--to", "again", "--until", &before_the_accident, "--dry-run"];
+    let again = ["--topic", "orders", "--to", "again", "--until", &before_the_accident, "--cut", "late", "--dry-run"];
     assert_warns(&backup.restore(&target, &again), "the backup has no run before");
     objects(&source, &["backup", "verify", &backup.path]);
 }

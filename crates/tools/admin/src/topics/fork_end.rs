@@ -68,6 +68,9 @@ impl ForkEnd {
             late_ends.push(cut.end(CutChoice::Late).unwrap_or(later.start));
         }
 
+        // If only markers and aborted records are later, the late cut is exact.
+        let choice =
+            if counts.later_records == 0 && counts.earlier_records > 0 { Some(CutChoice::Late) } else { choice };
         let cut = PlannedCut { choice, counts: Some(counts) };
         cut.check(topic)?;
         let is_late = choice == Some(CutChoice::Late) && counts.earlier_records > 0;

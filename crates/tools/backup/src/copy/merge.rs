@@ -72,7 +72,8 @@ pub fn merge(
         }
     }
     let sees_all = hidden.is_nothing();
-    manifest.has_limited_rights = hidden.may_be_more;
+    manifest.has_limited_rights = !sees_all;
+    manifest.names_all_hidden = !hidden.may_be_more;
     manifest.hidden_topics = hidden.topics;
     manifest.hidden_groups = hidden.groups.into_iter().collect();
     let continued = continued(&manifest);

@@ -71,7 +71,7 @@ objects! {
     Manifest {
         cluster_id, run, time, topics, cluster;
         read_by, failures, left_out, has_limited_rights, schema_topic, is_cut_pending, earlier_runs,
-        hidden_topics, hidden_groups
+        names_all_hidden, hidden_topics, hidden_groups
     }
     FailedTopic { name, reason }
     EarlierRun { run, time, read_by }

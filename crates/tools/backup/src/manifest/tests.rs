@@ -95,7 +95,7 @@ fn fields_that_may_be_missing_keep_their_stored_names() {
     let file = String::from_utf8(full_manifest().encode()).unwrap();
     let names = "read_by failures left_out has_limited_rights schema_topic is_cut_pending earlier_runs held starts \
                  latest was_uncompacted is_superseded high_watermark missed_end markers_from has_late_commit markers \
-                 given_up mirror";
+                 given_up mirror names_all_hidden hidden_topics hidden_groups";
     names.split(' ').for_each(|name| assert!(file.contains(&format!("\"{name}\":")), "{name}"));
 }
 

@@ -95,18 +95,15 @@ pub async fn plan(
         keep_defaults(&mut target, &copy, &configs, options);
         configs.extend(target.configs.iter().cloned());
         risks.extend(risks::of_configs(&copy, &configs, now, |index, file| repository.headers(copy.id, index, file)));
-        let records = copy.records().saturating_sub(cut_off.records);
-        let bytes = copy.files().map(|(_, file)| file.record_bytes()).sum::<u64>().saturating_sub(cut_off.bytes);
-        let unfinished = unfinished.map(|topic| topic.id);
         planned.push(PlannedTopic {
+            records: copy.records().saturating_sub(cut_off.records),
+            bytes: copy.files().map(|(_, file)| file.record_bytes()).sum::<u64>().saturating_sub(cut_off.bytes),
             copy,
             target,
             restore_id: chosen.restore_id,
             replicas,
             may_lack_growth,
-            unfinished,
-            records,
-            bytes,
+            unfinished: unfinished.map(|topic| topic.id),
             cut_counts: cut_off.counts,
             copied_since: chosen.copied_since,
             groups_left_alone: chosen.groups_left_alone,

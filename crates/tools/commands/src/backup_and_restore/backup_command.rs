@@ -192,7 +192,7 @@ async fn copy(
     warnings::of_lacks(&lacks).iter().try_for_each(|warning| warn(warning, output))?;
     let added: u64 = topics.iter().map(|topic| topic.bytes).sum();
     let mut fields = summary_fields(&manifest);
-    let results = results(&manifest, &topics, &failures);
+    let results = results(&manifest, &topics, &failures, options.topics.is_empty());
     fields["added_bytes"] = added.into();
     fields["results"] = json!(results);
     output
@@ -200,18 +200,29 @@ async fn copy(
     CommandError::check(&results)
 }
 
-/// Returns what a run has done with each topic, and the groups that it has not seen.
-fn results(manifest: &Manifest, copied: &[CopiedTopic], failures: &[(String, BackupError)]) -> Results {
+/// Returns what a run has done with each topic, and the groups that it has not seen. Hidden topics count only if the
+/// run `wants_all` topics.
+fn results(
+    manifest: &Manifest,
+    copied: &[CopiedTopic],
+    failures: &[(String, BackupError)],
+    wants_all: bool,
+) -> Results {
     let mut results: Results = copied.iter().map(|topic| ItemResult::done("topic", &topic.name)).collect();
     for (name, error) in failures {
         results.push(ItemResult::left("topic", name, format!("topic `{name}` was not copied: {error}")));
     }
 
     // An operator may have closed them to the backup on purpose.
-    for (kind, names) in [("topic", &manifest.hidden_topics), ("group", &manifest.hidden_groups)] {
+    let hidden_topics = if wants_all { &manifest.hidden_topics[..] } else { &[] };
+    for (kind, names) in [("topic", hidden_topics), ("group", &manifest.hidden_groups[..])] {
         for name in names {
             results.push(ItemResult::hidden(kind, name, format!("ACLs hide {kind} `{name}`")).tolerated());
         }
+    }
+    if manifest.may_lack_unknown() {
+        let reason = "the backup can't know whether ACLs hide topics or groups from its user";
+        results.push(ItemResult::hidden("cluster", &manifest.cluster_id, reason).tolerated());
     }
     results
 }

@@ -18,15 +18,19 @@ const ERASURE: &str = "erasure";
 /// The time for which a node may take to list its events.
 const EVENTS_TIME: Duration = Duration::from_secs(5);
 
-/// Prints the note for the compacted topics in `plan`, if it has any.
+/// Prints the note for the topics in `plan` that are compacted, or were erased from after a change of their policy.
 pub async fn print_note(admin: &Admin, plan: &RestorePlan, output: OutputFormat) -> io::Result<()> {
-    let is_table = |topic: &&PlannedTopic| topic.copy.is_compacted() && !topic.skips_schema_ids;
-    let tables: Vec<&PlannedTopic> = plan.topics.iter().filter(is_table).collect();
+    let mut tables: Vec<&PlannedTopic> = plan.topics.iter().filter(|topic| !topic.skips_schema_ids).collect();
     let Some(since) = tables.iter().map(|topic| topic.copied_since).min() else { return Ok(()) };
 
     let filter = EventFilter { since: Some(since), until: None, topic: None, limit: usize::MAX };
     // The note holds also without the list.
     let events = admin.describe_events(&filter, EVENTS_TIME).await.unwrap_or_default().events;
+    let erasures: Vec<&ClusterEvent> = events.iter().filter(|event| event.kind == ERASURE).collect();
+    tables.retain(|topic| topic.copy.is_compacted() || erasures.iter().any(|erasure| undoes(topic, erasure)));
+    if tables.is_empty() {
+        return Ok(());
+    }
 
     let names: Vec<String> = tables.iter().map(|topic| format!("`{}`", topic.target.name)).collect();
     let mut text = format!(
@@ -35,7 +39,7 @@ pub async fn print_note(admin: &Admin, plan: &RestorePlan, output: OutputFormat)
         some_of(&names)
     );
     let mut known = Vec::new();
-    for event in events.iter().filter(|event| event.kind == ERASURE) {
+    for event in erasures {
         for topic in tables.iter().filter(|topic| undoes(topic, event)) {
             let name = &topic.copy.name;
             let user = event.user.as_deref().unwrap_or("somebody");

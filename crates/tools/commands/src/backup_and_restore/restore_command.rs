@@ -167,8 +167,8 @@ async fn check_schema_ids(
 
     let (_, registry) = connect.client_and_registry().await?;
     let Some(mismatch) = schema_ids::find_mismatch(restore, &registry).await? else { return Ok(None) };
-    let hint = "nothing was changed. In a cluster without schemas, add --topic for the registry's topic, which is \
-                _schemas by default; --ignore-schema-ids restores the records anyway";
+    let hint = "nothing was changed. If the backup has the registry's topic, _schemas by default, restore it too \
+                into a cluster without schemas; --ignore-schema-ids restores the records anyway";
     Err(CommandError::failed(mismatch).with_hint(Some(hint)))
 }
 

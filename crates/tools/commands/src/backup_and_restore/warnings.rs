@@ -62,7 +62,8 @@ fn of_lack(topic: &str, lack: &Lack) -> String {
         Lack::Failed(reason) => format!("the backup has no copy of {topic}, which could not be read: {reason}"),
         Lack::LeftOut => format!("the backup has no copy of {topic}: left out by the runs, or pruned"),
         Lack::Hidden => "the backup may lack topics and groups, and can't know: its user may not list those that \
-                         ACLs hide. That needs Describe and DescribeConfigs on the cluster"
+                         ACLs hide. That needs Describe and DescribeConfigs on the cluster, and Ottla or \
+                         Apache Kafka 4.1"
             .to_owned(),
         Lack::HiddenTopic => format!("the backup has no copy of {topic}, which ACLs hide from its user"),
         Lack::HiddenGroup => {
