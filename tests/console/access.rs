@@ -157,6 +157,20 @@ fn connections_are_listed_with_their_topics_and_hostile_client_ids_stay_text() {
 }
 
 #[test]
+fn names_and_sizes_are_read_as_the_commands_read_them() {
+    let site = Site::single();
+    let http = site.http();
+    assert_eq!(http.act("add-user", json!({"user": "carl", "password": PASSWORD})).status, 200);
+    let quota = |limit: &str| json!({"user": "carl", "quota": "producer_byte_rate", "limit": limit});
+    assert_eq!(http.act("set-quota", quota("ten")).status, 400);
+    assert_eq!(http.act("set-quota", quota("10MB")).status, 200);
+    assert_eq!(preview(&http, "set-quota", &quota("1"))["plan"]["target"]["present_limit"].as_f64(), Some(1e7));
+    assert_eq!(http.act("set-password", json!({"user": "User:carl", "password": PASSWORD})).status, 200);
+    assert_eq!(http.act("remove-user", json!({"user": "User:carl"})).status, 200);
+    assert_eq!(http.json("/users")["users"], json!([]));
+}
+
+#[test]
 fn an_open_cluster_says_so_and_the_commands_for_users_and_quotas_work() {
     let site = Site::single();
     let http = site.http();

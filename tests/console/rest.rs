@@ -123,6 +123,7 @@ fn a_request_with_an_invalid_record_writes_nothing() {
         (r#"{"value": {"data": 1}}"#, (400, 400)),
         (r#"{"value": {"type": "JSON", "schema_id": 1, "data": 1}}"#, (400, 400)),
         (r#"{"timestamp": "1969-12-31T00:00:00Z"}"#, (400, 400)),
+        (r#"{"timestamp": "@1799571304"}"#, (400, 400)),
         ("[0, null, null, null, null]", (400, 400)),
         (r#"{"headers": [["h", "dg=="]]}"#, (400, 400)),
         (r#"{"value": ["JSON", 1, null, null, null, null, null]}"#, (400, 400)),

@@ -225,7 +225,7 @@ fn decoded_records_count_against_the_size_of_a_page_and_the_budget_of_a_search()
     assert_eq!((page.matches("class=\"record\"").count(), page.contains("Older records")), (2, true));
     assert!(page.len() < 100_000, "{}", page.len());
     for order in ["oldest", "newest"] {
-        let step = http.json(&format!("/topics/wide/records?order={order}&field=x&budget_bytes=1"));
+        let step = http.json(&format!("/topics/wide/records?order={order}&field=x&budget_bytes=1B"));
         let left = step["partitions"][0]["remaining_offsets"].as_u64().unwrap();
         assert!(step["stopped_by"] == "budget" && (1..4).contains(&left), "{step}");
     }

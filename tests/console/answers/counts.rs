@@ -58,6 +58,7 @@ fn the_reset_of_a_queue_allows_for_aborted_records() {
     topic_with(&site, "jobs", 1, 0);
     write_aborted(&site, "jobs", 5);
     write_transactions(&site, "jobs", &["done"]);
+    site.ottla(&["config", "alter", "--group", "workers", "--set", "share.isolation.level=read_uncommitted"], b"");
     site.ottla(&["group", "reset", "workers", "--type", "share", "--topic", "jobs", "--to-latest", "--execute"], b"");
     let reset = site.http().act("reset-offsets", json!({"group": "workers", "to": "earliest"})).ok();
     assert!(reset["message"].as_str().unwrap().contains("reads at most 6 records again"), "{reset}");

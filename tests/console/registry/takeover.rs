@@ -34,7 +34,7 @@ fn assert_fails(response: &Response, code: i64, reason: &str) {
 /// Writes keys with their values to the topic, in compressed batches. The value `null` is a tombstone.
 pub fn produce(site: &Site, records: &[(&str, &str)]) {
     let lines: String = records.iter().map(|(key, value)| format!("{key}|{value}\n")).collect();
-    let options = ["--key-separator", "|", "--null-marker", "null", "--compression", "zstd"];
+    let options = ["--key-separator", "|", "--null-marker", "null", "--compression", "zstd", "--lose-schemas"];
     site.ottla(&[&["produce", TOPIC], &options[..]].concat(), lines.as_bytes());
 }
 

@@ -1,4 +1,4 @@
-//! The parsers for times, durations and sizes in options and forms, in the formats of Kafka's tools and in shorter ones.
+//! The parsers for times, durations and sizes in options and forms, in the formats of Kafka's tools and shorter ones.
 
 use std::time::Duration;
 

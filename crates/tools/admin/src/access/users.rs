@@ -189,3 +189,10 @@ pub async fn warnings(admin: &Admin, own_user: Option<&str>, names: &[&str]) -> 
     };
     Ok(author.map(warning).into_iter().collect())
 }
+
+/// Returns the one of `users` that a person means by `typed`. A user who was added with `--verbatim` may have a name
+/// such as `User:alice`, and goes first.
+pub fn find<'u>(users: &'u [ScramUser], typed: &str) -> Option<&'u ScramUser> {
+    let named = |name: &str| users.iter().find(|user| user.name == name);
+    named(typed).or_else(|| named(super::names::user_name(typed)))
+}

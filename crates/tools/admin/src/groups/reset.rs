@@ -157,7 +157,7 @@ async fn changes(
         };
         if let OffsetResetTarget::Offset(wanted) = target
             && wanted > before.latest
-            && (is_recent_as_seconds(wanted.0) || is_recent_as_seconds(wanted.0 / 1_000))
+            && [1, 1_000, 1_000_000].into_iter().any(|per_second| is_recent_as_seconds(wanted.0 / per_second))
         {
             return Err(GroupChangeError::TimeAsOffset(partition, wanted));
         }

@@ -115,7 +115,7 @@ pub fn from_file(text: &str, group: &str) -> Result<Vec<(TopicPartition, Offset)
 /// Returns whether the name of a column says that it has lags or times.
 fn names_no_offset(column: &str) -> bool {
     let column = column.to_ascii_lowercase();
-    ["lag", "time", "date"].iter().any(|word| column.contains(word)) && !column.starts_with("offset")
+    ["lag", "time", "date"].iter().any(|word| column.contains(word)) && !column.ends_with("offset")
 }
 
 /// Returns whether the columns with these names are in the order in which the lines are read, as far as the names tell.
@@ -239,7 +239,7 @@ mod tests {
         for wrong in ["t,0", "t,x,5", "t,0,-1", "a,b,c,d,e", "", "other,t,0,5", "t,0,5,x", "t,0,", "t,0,1.2E+09"] {
             assert!(from_file(wrong, "g").is_err(), "{wrong}");
         }
-        for column in ["LAG", "timestamp", "offset,lag"] {
+        for column in ["LAG", "timestamp", "offset,lag", "offset_lag"] {
             let error = from_file(&format!("topic,partition,{column}\nt,0,5"), "g").unwrap_err().to_string();
             assert!(error.contains("the last column must have the offsets"), "{error}");
         }

@@ -133,10 +133,10 @@ async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> R
     let mut missing = Results::default();
     let mut changes = Vec::new();
     for typed in &args.names {
-        // A user who was added with --verbatim may have a name such as `User:alice`.
-        let name = if users.iter().any(|user| user.name == *typed) { typed } else { user_name(typed) };
+        let found = admin::access::users::find(&users, typed);
+        let name = found.map_or(user_name(typed), |user| &user.name);
         changes.push((name, None));
-        match users.iter().find(|user| user.name == name) {
+        match found {
             Some(user) => named.push(user),
             None => missing.push(ItemResult::not_found("user", name, format!("there is no user `{name}`"))),
         }

@@ -200,6 +200,9 @@ fn decode(
 }
 
 fn timestamp(text: &str) -> Result<Timestamp, InvalidInput> {
+    if text.starts_with('@') {
+        datetime::parse_time(text)?;
+    }
     // The parser turns earlier times into 0.
     let ms = datetime::parse(text).ok().filter(|&ms| ms > 0 || text.starts_with("1970-01-01"));
     ms.map(Timestamp)

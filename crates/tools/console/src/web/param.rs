@@ -34,7 +34,7 @@ pub enum ParamKind {
     Lines,
     /// A whole number.
     Integer,
-    /// A number that may have a fraction.
+    /// A number that may have a fraction, or as a string a unit. The page that takes it checks it.
     Number,
     /// `true` or `false`.
     Flag,

@@ -183,7 +183,7 @@ fn json_texts(param: &Param, json: &str) -> Result<Vec<String>, Problem> {
         _ if json == "null" => Ok(Vec::new()),
         ParamKind::Lines => serde_json::from_str(json).map_err(|_| wrong("an array of strings")),
         _ if json.starts_with('"') => Ok(vec![serde_json::from_str(json).map_err(|_| wrong("valid Unicode"))?]),
-        // `check_kind` refuses all other JSON for these kinds.
+        // A later check refuses all other JSON for these kinds.
         ParamKind::Integer | ParamKind::Number | ParamKind::Flag => Ok(vec![json.to_owned()]),
         // Ids of nodes and offsets are numbers in the views, also where a parameter takes them as text.
         _ if json.parse::<i128>().is_ok() => Ok(vec![json.to_owned()]),
@@ -194,7 +194,6 @@ fn json_texts(param: &Param, json: &str) -> Result<Vec<String>, Problem> {
 fn check_kind(param: &Param, text: &str) -> Result<(), Problem> {
     let expected = match param.kind {
         ParamKind::Integer if text.parse::<i128>().is_err() => "a whole number".to_owned(),
-        ParamKind::Number if !text.parse().is_ok_and(f64::is_finite) => "a number".to_owned(),
         ParamKind::Flag if !matches!(text, "true" | "on" | "false") => "true or false".to_owned(),
         ParamKind::Choice(choices) if choices.iter().all(|(value, _)| *value != text) => {
             let values: Vec<&str> = choices.iter().map(|(value, _)| *value).collect();

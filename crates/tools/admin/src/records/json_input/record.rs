@@ -31,7 +31,7 @@ pub struct JsonRecord {
     value: Nullable,
     headers: Vec<(Vec<u8>, Nullable)>,
     timestamp: Option<Timestamp>,
-    /// `true` if the timestamp was written as a number, whose unit the input doesn't name.
+    /// `true` if the timestamp was written as a number, also after `@`, whose unit the input doesn't name.
     has_numeric_timestamp: bool,
 }
 
@@ -53,7 +53,8 @@ impl JsonRecord {
         let time = "milliseconds since 1970, or a string such as \"2026-11-21T14:00:00Z\"";
         let mut has_numeric_timestamp = false;
         let timestamp = fields.take_as("timestamp", time, |written| {
-            has_numeric_timestamp = written.as_i64().is_some();
+            let is_epoch = written.string.as_deref().is_some_and(|text| text.trim_start().starts_with('@'));
+            has_numeric_timestamp = is_epoch || written.as_i64().is_some();
             timestamp(&written)
         })?;
         let record = JsonRecord {

@@ -36,10 +36,14 @@ const IP: Param = Param::new(
 );
 const QUOTA: Param =
     Param::new("quota", "Quota", ParamKind::Choice(QUOTAS), "The use that the quota limits.").required();
-const LIMIT: Param =
-    Param::new("limit", "Limit", ParamKind::Number, "The limit on each node, in the unit of the quota.")
-        .required()
-        .example("10000000");
+const LIMIT: Param = Param::new(
+    "limit",
+    "Limit",
+    ParamKind::Number,
+    "The limit on each node, in the unit of the quota, or such as 10MB.",
+)
+.required()
+.example("10000000");
 
 /// The quota that a change is about.
 #[derive(Serialize, JsonSchema)]
@@ -73,7 +77,8 @@ impl Action for SetQuota {
     const PARAMS: &'static [Param] = &[USER, CLIENT_ID, IP, QUOTA, LIMIT];
 
     async fn plan(call: &Call) -> Result<SetQuota, Problem> {
-        let limit = call.number::<f64>(&LIMIT)?.filter(|limit| limit.is_finite() && *limit >= 0.0);
+        let limit = admin::key_value::in_base_unit(call.required(&QUOTA), call.required(&LIMIT).trim());
+        let limit = limit.parse::<f64>().ok().filter(|limit| limit.is_finite() && *limit >= 0.0);
         let limit = limit.ok_or_else(|| Problem::invalid(&LIMIT, "Enter a number from 0 up."))?;
         let target = ChangedQuota::checked(call, Some(limit)).await?;
         check_names(call, &target.owner).await?;

@@ -155,8 +155,9 @@ impl Action for RemoveUser {
 
     async fn plan(call: &Call) -> Result<RemoveUser, Problem> {
         let name = fields::name(call, &USER)?.unwrap_or_default();
-        check_nodes(call, name, None).await?;
+        check_nodes(call, admin::access::names::user_name(name), None).await?;
         let stored = find(call, name).await?.ok_or_else(no_such_user)?;
+        let name = &*stored.name.clone();
         let warnings = shared::found_warnings(users::warnings(&call.admin(), call.user(), &[name])).await;
         Ok(RemoveUser { user: name.to_owned(), acls: count_acls(call, name).await?, warnings, stored })
     }
@@ -169,8 +170,8 @@ impl Action for RemoveUser {
         html! {
             p {
                 "The user " strong { (ui::name(&self.user)) } " can't log in any more. "
-                "Open connections stay open until " (ui::code("connections.max.reauth.ms")) " ends them. "
-                "An ACL that denies stops them at once."
+                "Ottla ends its open connections. With Apache Kafka they stay open until "
+                (ui::code("connections.max.reauth.ms")) " ends them."
             }
             @if let Some(acls) = self.acls.filter(|acls| *acls > 0) {
                 p { "The cluster keeps " (plural(acls, "ACL")) " with this name, for any later user who has it." }
@@ -209,7 +210,8 @@ async fn check_nodes(call: &Call, name: &str, password: Option<&str>) -> Result<
 /// Returns the user `name`; `None` if it has no password. Fails if the caller may not change users.
 async fn find(call: &Call, name: &str) -> Result<Option<ScramUser>, Problem> {
     shared::check_may_alter(call).await?;
-    Ok(within(PART_DEADLINE, call.admin().list_scram_users()).await?.into_iter().find(|user| user.name == name))
+    let users = within(PART_DEADLINE, call.admin().list_scram_users()).await?;
+    Ok(users::find(&users, name).cloned())
 }
 
 /// Returns the number of ACLs that name the user `name`; `None` if the cluster has no authorizer.

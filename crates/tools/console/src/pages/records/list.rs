@@ -28,7 +28,7 @@ const LIMIT_MAX: usize = 1000;
 const BUDGET_BYTES: Param = Param::new(
     "budget_bytes",
     "Budget",
-    ParamKind::Integer,
+    ParamKind::Number,
     "The number of uncompressed bytes after which the request ends, at most 1 GiB. It also ends after a second.",
 );
 const STORE: Param = Param::new(
@@ -315,7 +315,9 @@ impl RecordList {
 }
 
 fn request(call: &Call) -> Result<(RecordQuery, ScanLimits, Columns), Problem> {
-    let bytes = call.number(&BUDGET_BYTES)?.unwrap_or(u64::MAX).min(ScanLimits::PAGE.bytes);
+    let budget = call.text(&BUDGET_BYTES).map(admin::datetime::parse_size).transpose();
+    let budget = budget.map_err(|why| Problem::invalid(&BUDGET_BYTES, format!("Budget: {why}.")))?;
+    let bytes = budget.map_or(u64::MAX, i64::unsigned_abs).min(ScanLimits::PAGE.bytes);
     let is_local_only = call.is_page() && params::is_search(call) && !call.flag(&STORE);
     let query = RecordQuery { is_local_only, ..params::query(call)? };
     Ok((query, ScanLimits { records: limit(call)?, bytes, ..ScanLimits::PAGE }, Columns::of(call)?))
