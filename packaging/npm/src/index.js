@@ -37,7 +37,8 @@ const startCluster = async (options = {}) => {
  */
 async function clusterFor(options) {
   const ofChaos = process.env[CHAOS_VARIABLE]
-  if (ofChaos && Object.keys(options).length === 0) return { ready: JSON.parse(ofChaos), stop: async () => {} }
+  const hasOptions = Object.values(options).some((value) => value !== undefined)
+  if (ofChaos && !hasOptions) return { ready: JSON.parse(ofChaos), stop: async () => {} }
   return serve(argumentsOf(options))
 }
 

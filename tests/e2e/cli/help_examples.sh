@@ -122,7 +122,7 @@ prepare() {
       if [[ $1 == *resync* ]]; then ottla topic create orders; fi
       ottla link create old --topics orders --checkpoint-interval 200ms
       if [[ $1 == *acknowledge* ]]; then delete_mirrored scratch; fi
-      if [[ $1 == *delete* ]]; then ottla link failover old; fi ;;
+      if [[ $1 == *delete* ]]; then ottla link failover old --yes; fi ;;
     *'ottla apply'*'--check'*) ottla export > cluster.yaml ;;
     *'ottla apply'*) echo 'topics: [{name: invoices, partitions: 6}]' > cluster.yaml ;;
     *'--unset log.retention.ms'*) ottla config alter --broker-defaults --set log.retention.ms=86400000 ;;

@@ -31,7 +31,7 @@ pub async fn link_and_fail_over(life: &Life, random: &mut Random) {
             standby.start_again_there();
         }
     }
-    let stops = on_standby("link failover old --json").and_then(|said| {
+    let stops = on_standby("link failover old --json --yes").and_then(|said| {
         let status: Value = serde_json::from_str(&said).unwrap();
         none("stopped", status["mirrors"].as_array().unwrap().iter().filter(|mirror| !mirror["stopped"].is_null()))
     });

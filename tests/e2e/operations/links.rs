@@ -333,7 +333,7 @@ fn mirrors_are_synced_for_each_checkpoint_and_at_the_end() {
     profiles.add("old", source.bootstrap());
     on(&source, "topic create orders");
     on(&target, "link create old --topics orders --checkpoint-interval 1h");
-    for (end, command) in (1..).zip(["link wait old", "link failover old"]) {
+    for (end, command) in (1..).zip(["link wait old", "link failover old --yes"]) {
         let before = syncs();
         write(&source, "orders", "a");
         assert_eventually!(bounds(&target, "orders", 0)[1] == end, "{}", status(&target));
@@ -359,7 +359,7 @@ fn only_its_link_changes_a_mirror_and_its_copies_are_ordinary_topics() {
         ("topic delete-records orders -p 0 --before end", "POLICY_VIOLATION"),
         ("link delete old", "still has mirrors"),
         ("link resume old typo", "no mirror `typo`"),
-        ("link resync old orders", "neither a stopped mirror"),
+        ("link resync old orders --yes", "neither a stopped mirror"),
         ("link status typo", "no link `typo`"),
         (CREATE, "exists"),
         ("link create old --profile old --topics orders.*", "ottla link create old --source old --topics 'orders.*'"),

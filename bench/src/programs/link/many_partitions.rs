@@ -39,7 +39,7 @@ pub fn run(setup: &Setup, partitions: i32, seconds: u32, recorder: &mut Recorder
     copy()?;
     source.kill()?;
     let begin = Instant::now();
-    target.run(&["link", "failover", "old"])?;
+    target.run(&["link", "failover", "old", "--yes"])?;
     write(&target.broker, partitions)?;
     record("failover", ("duration", "s", begin.elapsed().as_secs_f64()))
 }

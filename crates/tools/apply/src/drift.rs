@@ -18,7 +18,7 @@ use crate::wanted::{Location, Settings, Wanted, WantedTopic};
 pub struct Drift {
     /// The entry that owns it, or else the one to which it was added.
     pub location: Location,
-    /// Its relation to the files.
+    /// The relation of the thing to the files.
     pub scope: Scope,
     pub(crate) surplus: Surplus,
 }

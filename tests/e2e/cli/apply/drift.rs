@@ -68,13 +68,14 @@ fn a_file_removes_what_it_owns_and_lacks_but_only_reports_a_topic() {
     );
     let kept = ["shop-scratch", "segment.ms", "read_committed", "sho\n", "carol", "2000000", "[write]"];
     assert!(kept.iter().all(|kept| after.contains(kept)), "{after}");
-    assert_eq!(
-        apply(&broker, &file, &["--check"], 5)[0],
-        "not in the files: topic `shop-scratch`\nnothing to change\n"
-    );
+    let [left, _] = apply(&broker, &file, &["--check"], 5);
+    let (named, drift): (Vec<&str>, Vec<&str>) = left.lines().partition(|line| line.contains("and no drift"));
+    assert_eq!(drift, ["not in the files: topic `shop-scratch`", "nothing to change"]);
+    assert!(named.len() == 2 && named[0].contains("User:carol") && named[1].contains("User:bob"), "{left}");
 
     let revoked = file.replace("acls:", "x-acls:").replace("topics: [", "topics: [{name: shop-scratch}, ");
-    assert!(apply(&broker, &revoked, &["--allow", "prune"], 0)[0].starts_with("delete ACL: allow User:alice write"));
+    let [said, _] = apply(&broker, &revoked, &["--allow", "prune"], 0);
+    assert!(said.lines().any(|line| line.starts_with("delete ACL: allow User:alice write")), "{said}");
     apply(&broker, &revoked, &["--check"], 0);
 }
 

@@ -155,7 +155,7 @@ fn a_failover_without_the_source_names_the_narrowed_patterns_that_no_operator_ha
     source.kill();
     target.kill();
     target.start_again_there();
-    let said = text_of(&target, "link failover old");
+    let said = text_of(&target, "link failover old --yes");
     assert!(said.contains("`ottla acl add`: `*` for `User:etl`\n"), "{said}");
 }
 

@@ -51,7 +51,7 @@ pub fn assert_follows_no_deletion(source: &Broker, target: &Broker) {
 
     assert_refused(target, "link resume old expired", "offsets 2 to 2");
     on(target, "link resume old expired --accept-gap");
-    on(target, "link resync old --all");
+    on(target, "link resync old --all --yes");
     on(target, "topic delete gone");
     catch_up(target);
     assert_eq!(values(target, "again.diverged"), "a b");
@@ -96,7 +96,7 @@ fn an_acknowledged_deletion_is_a_note_until_the_source_has_another_topic_of_that
     on(&source, "topic create again");
     assert_stops(&target, "again", "re-created");
     assert_refused(&target, PROMOTE, "`again` has stopped");
-    on(&target, "link resync old again");
+    on(&target, "link resync old again --yes");
     on(&target, PROMOTE);
     assert_eq!(values(&target, "gone"), "a b");
 }

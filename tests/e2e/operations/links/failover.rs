@@ -40,7 +40,7 @@ fn no_offset_and_no_deletion_is_ahead_of_the_output_that_a_group_wrote() {
     target.kill();
     target.start_again();
     for _ in 0..2 {
-        let said = on(&target, "link failover old --gap 100").remove(0);
+        let said = on(&target, "link failover old --gap 100 --yes").remove(0);
         assert!(said["missing_records"].is_null() && said["complete_age_ms"].is_u64(), "{said}");
         assert!(said["notes"].to_string().contains("maybe those of share groups"), "{said}");
     }
@@ -64,9 +64,9 @@ fn clusters_fail_over_and_back_twice_and_keep_what_was_not_copied() {
         commit(source, "readers", "orders", round + 1);
         let created = on(target, &format!("{CREATE} --source {profile}")).remove(0);
         assert_eq!(created["problems"].to_string().contains("same name"), round > 0, "{created}");
-        on(target, "link resync old --all");
+        on(target, "link resync old --all --yes");
         catch_up(target);
-        on(target, "link failover old");
+        on(target, "link failover old --yes");
         on(target, "link delete old");
         assert_eq!(committed(target, "readers", "orders"), Some(round + 1));
         write(source, "orders", &format!("lost{round}"));
@@ -85,17 +85,17 @@ fn a_resync_replaces_no_original_by_its_mirror_and_loses_no_records_or_schemas()
     on(&standby, CREATE);
     catch_up(&standby);
     on(&main, &format!("{CREATE} --source new"));
-    assert_refused(&main, "link resync old --all", "has only a mirror");
-    on(&standby, "link failover old");
+    assert_refused(&main, "link resync old --all --yes", "has only a mirror");
+    on(&standby, "link failover old --yes");
     until_shown(&main, "`_schemas`, `orders` (this cluster has a topic of the same name)");
     let mut writer = Writer::start(&main, "crashed", 600_000);
     writer.write("orders", 0, &[Record::of("open")]);
     write(&main, "orders", "acknowledged");
-    assert_refused(&main, "link resync old --all", "--replace-schemas");
-    assert_refused(&main, "link resync old --all --replace-schemas", "ottla txn abort");
+    assert_refused(&main, "link resync old --all --yes", "--replace-schemas");
+    assert_refused(&main, "link resync old --all --replace-schemas --yes", "ottla txn abort");
     writer.abort();
     assert_eventually!(values(&main, "orders") == "acknowledged", "the transaction is still open");
-    on(&main, "link resync old --all --replace-schemas");
+    on(&main, "link resync old --all --replace-schemas --yes");
     assert_eq!(values(&main, "orders.diverged"), "acknowledged");
     catch_up(&main);
     assert_eq!(on(&main, "schema list"), on(&standby, "schema list"));
@@ -123,7 +123,7 @@ fn schemas_pass_a_chain_of_clusters_and_a_failover_reuses_no_id() {
     );
     assert_eq!(on(&last, "schema list"), on(&source, "schema list"));
     assert_refused(&last, &register("long"), "the link `old`");
-    on(&last, "link failover old");
+    on(&last, "link failover old --yes");
     let [uncopied, own] =
         [(&source, "int"), (&last, "long")].map(|(at, kind)| on(at, &register(kind))[0]["id"].as_i64());
     assert!(own > uncopied, "{own:?} after {uncopied:?}");
@@ -171,7 +171,7 @@ fn a_chain_of_jobs_fails_over_at_random_moments_and_no_input_lacks_its_output() 
         }
         testkit::pass_time(Duration::from_millis(random.below(2_000)), "the moment of the disaster");
         source.kill();
-        on(&target, "link failover old");
+        on(&target, "link failover old --yes");
         jobs.join().unwrap();
         for (input, output) in CHAIN.into_iter().zip(&CHAIN[1..]) {
             let (next, written) = (committed(&target, input, input).unwrap(), numbers(&target, output));

@@ -131,7 +131,7 @@ fn a_failover_names_oldest_records_that_came_back_within_a_chosen_time() {
     source.kill();
     target.kill();
     target.start_again_there();
-    let notes = on(&target, "link failover old")[0]["notes"].to_string();
+    let notes = on(&target, "link failover old --yes")[0]["notes"].to_string();
     assert!(notes.contains("oldest records of the source: `holed`\""), "{notes}");
 }
 

@@ -68,6 +68,7 @@ fn a_share_group_whose_members_read_other_topics_here_gets_its_offsets() {
     on(&source, "consume jobs --queue staged");
     write(&source, "jobs", "b");
     on(&target, "topic create moved");
+    on(&target, "config alter --group staged --set errors.deadletterqueue.topic.name=");
     let _member = join(&target, "moved --queue staged");
     on(&target, CREATE);
     on(&target, PROMOTE);

@@ -67,7 +67,7 @@ fn a_power_cut_keeps_the_output_of_the_offsets_that_it_keeps() {
     disk.reboot();
     namespace.wait().unwrap();
     target.start_again_there();
-    assert!(on(&target, "link failover old")[0]["complete_age_ms"].is_u64());
+    assert!(on(&target, "link failover old --yes")[0]["complete_age_ms"].is_u64());
     assert_eq!((committed(&target, "job", "input"), values(&target, "output")), (Some(2), "a b".to_owned()));
 }
 
@@ -222,7 +222,7 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     target.start_again_there();
     let stopped = until_shown(&target, r#""stopped":"lost""#).to_string();
     assert!(stopped.contains("this cluster has lost the records below offset 2"), "{stopped}");
-    on(&target, "link resync old gone");
+    on(&target, "link resync old gone --yes");
     write(&source, "cut", "a b");
     commit(&source, "readers", "cut", 2);
     on(&source, "consume cut --queue workers");
@@ -233,7 +233,7 @@ fn a_standby_that_has_lost_records_says_so_and_keeps_its_groups_within_the_logs(
     source.kill();
     fs::write(first_segment(&target, "cut"), "").unwrap();
     target.start_again_there();
-    assert!(on(&target, "link failover old --gap 10")[0]["complete_age_ms"].is_null());
+    assert!(on(&target, "link failover old --gap 10 --yes")[0]["complete_age_ms"].is_null());
     assert_eq!(committed(&target, "readers", "cut"), Some(12));
     assert_groups_get_new_records(&target, "cut");
 }
@@ -247,7 +247,7 @@ fn groups_skip_no_new_record_if_a_shorter_log_leads_after_the_failover() {
         catch_up(&target);
         source.kill();
         if has_leader {
-            on(&target, "link failover old");
+            on(&target, "link failover old --yes");
         }
         target.kill();
         fs::remove_dir_all(target.partition_dir("output", 0)).unwrap();
@@ -256,7 +256,7 @@ fn groups_skip_no_new_record_if_a_shorter_log_leads_after_the_failover() {
             fs::write(target.data_dir().join(file), "0\n1\noutput 0 0\n").unwrap();
         }
         target.start_again_there();
-        on(&target, "link failover old");
+        on(&target, "link failover old --yes");
         assert_refused(&target, "link delete old", "a partition of `output` has no leader");
         on(&target, "cluster elect --topic output --yes");
         assert_groups_get_new_records(&target, "output");

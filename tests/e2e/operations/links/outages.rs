@@ -35,7 +35,7 @@ fn a_mirror_has_the_settings_of_the_sources_brokers_and_deletes_only_what_the_so
     assert_eq!(values(&target, "orders"), "kept");
     assert!(json!(on(&target, "config describe --topic orders")).to_string().contains("7654321"));
     // A group at offset 0 must stay within these logs.
-    on(&target, "link failover old --gap 100");
+    on(&target, "link failover old --gap 100 --yes");
     await_retention(&target);
     assert_eq!(["empty", "gaps"].map(|topic| bounds(&target, topic, 0)), [[0, 100], [0, 104]]);
 }
@@ -54,7 +54,7 @@ fn records_in_partitions_and_topics_that_the_link_has_not_seen_are_reported() {
     on(&source, "topic delete-records orders -p 1 --before 1");
     on(&target, "link resume old");
     until_shown(&target, r#""stopped":"expired""#);
-    on(&target, "link failover old");
+    on(&target, "link failover old --yes");
     on(&source, "topic create unseen");
     write(&source, "unseen", "a b c");
     assert!(until_shown(&target, "lacks 5 offsets")["problems"].to_string().contains("`unseen`"));

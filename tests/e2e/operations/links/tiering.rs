@@ -58,7 +58,7 @@ fn a_tiered_mirror_of_a_tiered_source_has_its_gaps_and_its_start() {
     on(&target, &format!("backup {backup} --topic orders"));
     on(&target, &format!("restore {backup} --topic orders --to restored"));
     // More offsets than one segment can have.
-    on(&target, "link failover old --gap 10000000000");
+    on(&target, "link failover old --gap 10000000000 --yes");
     ["orders", "fork", "restored"].into_iter().for_each(|topic| write(&target, topic, "own"));
     move_to_store(&target);
     assert_eq!(["orders", "fork", "restored"].map(|topic| values(&target, topic)), ["b c d own"; 3]);
@@ -82,7 +82,7 @@ fn a_mirror_compares_a_last_batch_that_only_the_store_has() {
     ["x", "y"].into_iter().for_each(|value| write(&source, "orders", value));
     on(&target, "link resume old");
     assert!(until_shown(&target, r#""stopped":"diverged""#).to_string().contains("other records at offset 0"));
-    on(&target, "link resync old orders");
+    on(&target, "link resync old orders --yes");
     catch_up(&target);
     // The new mirror is tiered like the old one.
     assert_eventually!(on(&target, "tier status orders")[0]["earliest_local"] == 2, "the records stay on the disk");

@@ -153,7 +153,7 @@ fn a_link_fails(prometheus: &Prometheus, mut standby: Broker, profiles: &Profile
         clocks.pass(600);
         clocks
     });
-    on(&standby, "link failover old");
+    on(&standby, "link failover old --yes");
     prometheus.assert_fired_by(STANDBY, &["OttlaLinkSourceHasMore"], || links::write(&source, "orders", "late"));
 }
 

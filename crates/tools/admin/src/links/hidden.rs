@@ -21,7 +21,7 @@ pub fn results(status: &LinkStatus) -> Results {
     }
     if report.has_listed_topics && !report.lists_all {
         let reason = "the link can't know whether the source's ACLs hide topics or groups from it; that needs Describe \
-                      and DescribeConfigs on the source's cluster";
+                      and DescribeConfigs on the source's cluster, and Ottla or Apache Kafka 4.1";
         results.push(ItemResult::hidden("link", &status.link.name, reason).tolerated());
     }
     results

@@ -31,7 +31,7 @@ pub struct SplitKeys {
 
 struct SplitKey {
     name: Vec<u8>,
-    /// Whether the last record has a value, for each partition with the key.
+    /// The partitions with the key, each with `true` if its last record has a value.
     partitions: BTreeMap<PartitionIndex, bool>,
 }
 

@@ -26,7 +26,7 @@ Examples:
   # planned: loses nothing
   ottla link promote old
   # the source is gone
-  ottla link failover old")]
+  ottla link failover old --yes")]
 pub enum LinkCommand {
     /// Create a link, which makes read-only mirrors of the source's topics
     #[command(mut_arg("topics", |topics| topics.required(true)), after_help = "\

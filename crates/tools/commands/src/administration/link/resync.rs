@@ -23,9 +23,9 @@ const NAME_BYTES_MAX: usize = 230;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
-  ottla link resync old orders
+  ottla link resync old orders --yes
   # to fail back, after creating a link in the other direction
-  ottla link resync old --all")]
+  ottla link resync old --all --yes")]
 pub struct LinkResyncArgs {
     /// Name of the link
     name: String,
