@@ -65,6 +65,7 @@ fn tour_of_queues(site: &Site, browser: &mut Browser) {
         &["group", "reset", "resizers", "--type", "share", "--topic", "images", "--to-latest", "--execute"],
         b"",
     );
+    site.ottla(&["config", "alter", "--group", "resizers", "--unset", "errors.deadletterqueue.topic.name"], b"");
     browser.open("/ui/queue?id=resizers");
     browser.sees("Failed records are skipped without a trace");
 }

@@ -71,7 +71,7 @@ pub fn tour(site: &Site, browser: &mut Browser) {
 
     browser.click("Delete key");
     browser.fill("Key", "mil");
-    browser.sees("has this key");
+    browser.sees("has no key `mil`");
     browser.fill("Key", "milk");
     browser.apply("Delete key");
     assert_eq!(places(site, &topic, Value::is_null), places(site, &topic, Value::is_string));

@@ -16,13 +16,13 @@ fn own_groups_and_topics_are_marked_and_guarded() {
     browser.open("/ui/topics/_schemas");
     browser.sees("This is Ottla's own topic");
     browser.open("/ui/actions/produce?topic=_schemas&key=any&tombstone=true");
-    browser.sees("a tombstone there deletes a schema permanently");
+    browser.sees("may replace or delete a schema permanently");
     assert_eq!(browser.count(".preview"), 0);
     for action in ["delete-topic", "add-partitions"] {
         let values = json!({"topic": "__consumer_offsets", "partitions": (action == "add-partitions").then_some(9)});
         let values = values.as_object().unwrap().iter().filter(|(_, value)| !value.is_null());
         let refused = site.http().act(action, values.map(|(name, value)| (name, value.clone())).collect());
-        assert!(refused.status == 400 && refused.text.contains("The brokers keep groups"), "{}", refused.text);
+        assert!(refused.status == 400 && refused.text.contains("brokers keep groups"), "{}", refused.text);
     }
 
     site.ottla(&["config", "alter", "--group", "workers", "--set", "errors.deadletterqueue.topic.name=failed"], b"");

@@ -168,6 +168,13 @@ prepare() {
       start ottla consume jobs --group readers --follow --instance-id reader-3 ;;
     *'--from end'* | *'ottla top '* | *'ottla clients'*)
       while echo more; do sleep 0.1; done | ottla produce greetings & ;;
+    *'--skip 0:17'*)
+      seq 17 | ottla produce jobs
+      ottla consume jobs --queue workers --ack reject --max 18
+      until [[ $(ottla consume dlq.jobs --json | wc -l) == 18 ]]; do sleep 0.1; done ;;
+    *--chaos*) echo 'echo one | ottla produce greetings' >> bin/mvn ;;
+    # A copy beside the original has the schemas of its cluster.
+    *'ottla restore'*' --to '*) ;;
     *'ottla restore'*) start_other ;;
     *'ottla health'*)
       export OTTLA_METRICS=$FREE_4

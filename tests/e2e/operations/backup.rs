@@ -179,7 +179,8 @@ fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_
     backup.copy(&source, &[]);
 
     let plan = backup.restore(&target, &["--dry-run"]);
-    assert_eq!(fields(&plan, "topic", "configs"), [json!({"max.message.bytes": "2000000", "retention.ms": "-1"})]);
+    assert_eq!(fields(&plan, "topic", "name"), ["dlq.workers", "orders"]);
+    assert_eq!(fields(&plan, "topic", "configs")[1], json!({"max.message.bytes": "2000000", "retention.ms": "-1"}));
     assert_eq!(Connection::open(&target).topics(), [""; 0]);
     // The open transaction sets the groups of a first run back to the log start offsets.
     assert_warns(&plan, "groups begin at the start of `orders`");
