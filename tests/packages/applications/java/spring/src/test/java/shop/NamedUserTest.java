@@ -4,12 +4,18 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
+import java.util.List;
+import java.util.Map;
+import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
-import org.springframework.boot.kafka.autoconfigure.KafkaProperties;
+import org.springframework.boot.kafka.autoconfigure.KafkaConnectionDetails;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.kafka.core.ConsumerFactory;
+import org.springframework.kafka.core.KafkaAdmin;
 import org.springframework.kafka.core.KafkaTemplate;
+import org.springframework.kafka.core.ProducerFactory;
 import ottla.junit.Ottla;
 import ottla.junit.OttlaCluster;
 
@@ -26,10 +32,20 @@ class NamedUserTest {
     }
 
     @Test
-    void eachClientHasTheAddressOfTheTest(OttlaCluster ottla, @Autowired KafkaProperties kafka) {
-        assertEquals(ottla.bootstrap(), kafka.buildProducerProperties().get("bootstrap.servers"));
-        assertEquals(ottla.bootstrap(), kafka.buildConsumerProperties().get("bootstrap.servers"));
-        assertEquals(ottla.bootstrap(), kafka.buildAdminProperties().get("bootstrap.servers"));
-        assertEquals(ottla.bootstrap(), kafka.buildStreamsProperties().get("bootstrap.servers"));
+    void eachClientHasTheAddressOfTheTest(
+            OttlaCluster ottla,
+            @Autowired ProducerFactory<?, ?> producers,
+            @Autowired ConsumerFactory<?, ?> consumers,
+            @Autowired KafkaAdmin admin,
+            @Autowired KafkaConnectionDetails connection) {
+        var expected = List.of(ottla.bootstrap().split(","));
+        assertEquals(expected, addresses(producers.getConfigurationProperties()));
+        assertEquals(expected, addresses(consumers.getConfigurationProperties()));
+        assertEquals(expected, addresses(admin.getConfigurationProperties()));
+        assertEquals(expected, connection.getStreams().getBootstrapServers());
+    }
+
+    private static Object addresses(Map<String, Object> configs) {
+        return ConfigDef.parseType("bootstrap.servers", configs.get("bootstrap.servers"), ConfigDef.Type.LIST);
     }
 }
