@@ -37,8 +37,10 @@ is_the_command() { # PATH
   ((status == 7)) || fail "$1 exited with $status, not with the code of its command"
 }
 
-# The command must print the address of a cluster without options, whose faults it has cleared, and which it has stopped.
+# The command must start a cluster without options, clear its faults, stop it, and print its address.
 takes_the_cluster_of_chaos() { # OTTLA COMMAND...
+  # shellcheck disable=SC2016 # The shell that `ottla run` starts expands the script.
   local script='test "$("$@")" = "$OTTLA_BOOTSTRAP" && "$0" fault list --json | grep -q \"met\":0 && "$0" topic list'
-  offline "$1" run --chaos 33 -- sh -c "$script" "$@" > /dev/null || fail "\`${*:2}\` has not used the cluster of --chaos"
+  offline "$1" run --chaos 33 -- sh -c "$script" "$@" > /dev/null ||
+    fail "\`${*:2}\` has not used the cluster of --chaos"
 }
