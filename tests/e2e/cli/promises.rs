@@ -46,7 +46,7 @@ impl Site {
     }
 
     /// Starts a broker with ACLs, at which the shells log in as the super user `admin`. Links find their profiles in
-    /// the directory.
+    /// the site's temporary directory.
     fn with_logins() -> Site {
         let dir = tempfile::tempdir().unwrap();
         let password = dir.path().join("password");

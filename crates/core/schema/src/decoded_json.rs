@@ -3,7 +3,7 @@
 /// A payload as JSON on one line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecodedJson {
-    /// The JSON.
+    /// The decoded payload, as JSON on one line.
     pub text: String,
     /// The byte offsets in `text` at which decimals begin, ascending. JSON spells them like floating-point numbers.
     pub decimal_starts: Vec<usize>,

@@ -178,7 +178,7 @@ impl Schema {
     /// Returns the JSON of [`Schema::decode`], with the places of its decimals. Only Avro has such numbers.
     ///
     /// # Errors
-    /// Those of [`Schema::decode`].
+    /// The payload does not match the schema, or [`Schema::decode`] fails for another reason.
     pub fn decode_with_decimals(&self, data: &Framed<'_>) -> Result<DecodedJson, Mismatch> {
         match &self.0 {
             Parsed::Avro(schema) => schema.decode_with_decimals(data.payload),

@@ -22,7 +22,7 @@ pub enum CutChoice {
 }
 
 impl CutChoice {
-    /// Both choices.
+    /// The early and the late cut, in that order.
     pub const ALL: [CutChoice; 2] = [CutChoice::Early, CutChoice::Late];
 
     /// Returns the name of the choice in options and in JSON.

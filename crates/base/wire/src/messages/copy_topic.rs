@@ -27,8 +27,8 @@ pub struct CopyTopicRequest<'a> {
     pub end_offsets: Array<'a, i64>,
 }
 
-/// The timestamp of a fork that ends at [`CopyTopicRequest::end_offsets`]. A node that would skip that field refuses
-/// this timestamp.
+/// The `until_timestamp` that asks for a fork up to [`CopyTopicRequest::end_offsets`]. Nodes before 0.42.0 don't know
+/// that field, and refuse the value instead of copying all records.
 pub const AT_OFFSETS: i64 = -2;
 
 /// One config of the new topic.

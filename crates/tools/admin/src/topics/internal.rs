@@ -9,7 +9,7 @@ pub enum InternalTopicChange {
     Deletion,
     /// The deletion of the oldest records.
     DeletedRecords,
-    /// New partitions.
+    /// The addition of partitions to the topic.
     MorePartitions,
     /// A new record.
     Write,

@@ -12,7 +12,7 @@ use crate::manifest::{ClusterState, Setting};
 use crate::part::Part;
 
 /// Returns the state of the cluster. A part that is left out, or that the brokers don't support, comes from `earlier`.
-/// So do the configs of the groups that ACLs hide, which are added to `hidden_groups`.
+/// A group that ACLs hide keeps its configs from `earlier`, and its name is added to `hidden_groups`.
 pub async fn read_cluster_state(
     admin: &Admin,
     earlier: &ClusterState,

@@ -35,8 +35,8 @@ pub async fn topics(admin: &Admin) -> Result<Option<Vec<String>>, RequestError> 
     Ok(Some(hidden))
 }
 
-/// Returns whether the user's list of groups has those too that the user may not describe. That needs Describe on the
-/// cluster.
+/// Returns whether ListGroups gives the user all groups, also those that the user may not describe.
+/// Brokers list them all to a user who has Describe on the cluster.
 pub async fn lists_all_groups(admin: &Admin) -> Result<bool, RequestError> {
     Ok(!admin.is_unauthorized_on_cluster(Operation::Describe).await?)
 }

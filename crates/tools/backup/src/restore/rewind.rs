@@ -228,8 +228,8 @@ impl Rewind {
         next.missed_end.max(pruned_end.min(latest.missed_end))
     }
 
-    /// Ends each partition of `copy` at the time. A later batch stays if the run or `transactions` show that it was
-    /// there.
+    /// Ends each partition of `copy` at the time of `--until`. A batch with a later timestamp stays if the backup's
+    /// run before that time, or `transactions`, show that the batch was already written.
     pub(super) fn cut(
         &self,
         repository: &Repository,

@@ -111,7 +111,7 @@ impl Admin {
     /// of the partitions, and each is the first offset of a batch or the end of the log.
     ///
     /// # Errors
-    /// Those of [`Admin::fork_topic`]. Nodes before 0.42.0 refuse the request.
+    /// The fork fails as in [`Admin::fork_topic`], or a node runs a version before 0.42.0.
     pub async fn fork_topic_at(
         &self,
         source: &str,

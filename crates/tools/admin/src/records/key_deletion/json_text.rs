@@ -17,8 +17,8 @@ pub(super) enum NullFields {
     Ignore,
 }
 
-/// Returns whether two texts are JSON of the same key with a schema. Layout, the order of fields, and null fields don't
-/// count.
+/// Returns whether `left` and `right` are the same JSON apart from layout, the order of fields, and null fields.
+/// Keys with a schema are compared in this way.
 pub fn is_same_json(left: &str, right: &str) -> bool {
     canonical(left, NullFields::Ignore).is_some_and(|left| Some(left) == canonical(right, NullFields::Ignore))
 }
