@@ -63,13 +63,13 @@ impl Bench {
         let disk = Disk::real();
         disk.create_dir_all(&self.path)?;
         let dir = LogDir::new(disk, self.path.clone());
-        let stop = dir.session().begin_session()?;
+        let stop = dir.begin_session()?;
         Ok((Arc::new(dir), stop))
     }
 
     fn create(&self) -> Outcome<()> {
         let (dir, _) = self.dir()?;
-        dir.session().recovery_is_complete()?;
+        dir.recovery_is_complete()?;
         let new = |index: usize| NewLog {
             name: format!("topic-{index}"),
             topic_id: Uuid([1; 16]),
@@ -89,15 +89,14 @@ impl Bench {
     fn open(&self, stop: Option<LastShutdown>, close: bool) -> Outcome<()> {
         let (dir, found) = self.dir()?;
         let stop = stop.unwrap_or(found);
-        let wanted: Vec<_> =
-            dir.listing().logs()?.into_iter().map(|name| (name, LogConfig::default().into())).collect();
+        let wanted: Vec<_> = dir.root().logs()?.into_iter().map(|name| (name, LogConfig::default().into())).collect();
         let start = self.clock.monotonic();
         let logs = dir.open_logs(&wanted, stop, self.threads, &|_| {});
         let logs = logs.into_iter().collect::<Result<Vec<Log>, _>>()?;
         self.report(&format!("opened after {found:?}, as after {stop:?}"), start);
         if close {
             logs.into_iter().try_for_each(Log::close)?;
-            dir.session().mark_clean_shutdown()?;
+            dir.mark_clean_shutdown()?;
         }
         Ok(())
     }

@@ -74,10 +74,10 @@ impl<'k> KeySearch<'k> {
     /// A directory can't be listed.
     pub fn set_aside_files(&self, dir: &LogDir, topic: &str) -> io::Result<Vec<PathBuf>> {
         let (disk, quarantine) = (dir.disk(), dir.path().join(QUARANTINE));
-        let (contents, mut files) = (dir.listing().contents()?, Vec::new());
+        let (contents, mut files) = (dir.root().contents()?, Vec::new());
         for leftover in contents.leftovers.iter().filter(|one| one.is_of(topic)) {
             // A deleted topic that is kept is named as a whole, and an undelete needs its files.
-            let is_kept = dir.listing().leftover_topic_id(leftover)?.is_some_and(|id| contents.kept.contains(&id));
+            let is_kept = dir.root().leftover_topic_id(leftover)?.is_some_and(|id| contents.kept.contains(&id));
             if !is_kept && leftover.kind != LeftoverPartitionDirKind::Future {
                 files.extend(
                     files_below(disk, &dir.path().join(&leftover.name))?.into_iter().filter(|file| has_batches(file)),

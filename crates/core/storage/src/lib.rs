@@ -94,9 +94,9 @@ pub use log::{
     EpochReader, Flush, Log, LogDeletion, SegmentsBeforeRecopy,
 };
 pub use log_dir::{
-    Arrivals, Checkpoints, DeletedTopics, FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown,
-    LeftoverPartitionDir, LeftoverPartitionDirKind, Listing, LogDir, LogDirContents, LogDirFailed, LossKind, LossNote,
-    Losses, ReplicaDurabilityMarker, Session, StagedLog, find_old_format, last_use,
+    Checkpoints, FlushEveryMessageTopics, KeptLog, KeptLogs, KeptTopic, LastDirUse, LastShutdown, LeftoverPartitionDir,
+    LeftoverPartitionDirKind, LogDir, LogDirContents, LogDirFailed, LogDirRoot, LossKind, LossNote, LossNotes,
+    MoveMarkers, NewLogList, ReplicaDurabilityMarker, Session, StagedLog, StagedLogs, find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};

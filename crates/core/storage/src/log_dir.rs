@@ -1,5 +1,6 @@
-//! One log directory, an entry of `log.dirs`: whether it has failed or is full, how the last process left it, and its
-//! checkpoints. `roles` divides its methods among the callers.
+//! One log directory, an entry of `log.dirs`. It consists of parts, each of which owns its files and its state. They
+//! share the `root`, which knows whether the directory has failed. A step that needs several parts is a method of
+//! [`LogDir`].
 //!
 //! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
 //!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk, and `stalls` notices
@@ -19,7 +20,6 @@ mod checkpoints;
 mod clock_note;
 pub(crate) mod closed_logs;
 mod flush_journal;
-mod flush_journal_state;
 mod free_space;
 mod kept_logs;
 mod kept_topic_file;
@@ -34,50 +34,43 @@ mod moved_by_hand;
 mod offset_checkpoints;
 mod old_message_format;
 mod replica_durability;
-mod roles;
+mod root;
 mod session;
 mod staged_logs;
 mod stalls;
 mod stray_start;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use host::{Disk, Filesystem, Pool, coarse_monotonic_ms};
-use parking_lot::Mutex;
+use host::{Disk, Pool, coarse_monotonic_ms};
 use record::Uuid;
 
-use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
+use crate::files::io_errors::is_storage_full;
 use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
 use crate::files::{self, checkpoint, partition_metadata};
 use crate::producers::producer_id_limit::DirProducerIdCount;
-use closed_logs::{ClosedLogSummaries, ClosedLogSummary};
-use flush_journal_state::FlushJournalState;
-use free_space::FreeSpaceReserve;
-use kept_topic_table::KeptLogs;
-use last_shutdown::NO_EPOCH;
-use offset_checkpoints::{
-    COMPACTED, COMPACTED_COPY, HIGH_WATERMARKS, LOG_START_OFFSETS, LOG_START_OFFSETS_COPY, OffsetCheckpointFile,
-    RECOVERY_POINTS,
-};
+use flush_journal::FlushJournal;
 use stalls::StallDetector;
 
+pub use checkpoints::Checkpoints;
+pub use kept_logs::KeptLogs;
 pub(crate) use kept_logs::KeptTopicPin;
 pub use kept_topic_file::{KeptLog, KeptTopic};
 pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
 pub use leftover_dirs::{LeftoverPartitionDir, LogDirContents};
 pub use leftover_names::LeftoverPartitionDirKind;
 pub(crate) use leftover_names::leftover as leftover_name;
-pub use loss_notes::{LossKind, LossNote};
+pub use loss_notes::{LossKind, LossNote, LossNotes};
+pub use missing_logs::NewLogList;
+pub use move_marker::MoveMarkers;
 pub use old_message_format::find_old_format;
 pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
-pub(crate) use roles::FlushJournal;
-pub use roles::{Arrivals, Checkpoints, DeletedTopics, Listing, Losses, Session};
-pub use staged_logs::StagedLog;
+pub use root::{LogDirFailed, LogDirRoot};
+pub use session::Session;
+pub use staged_logs::{StagedLog, StagedLogs};
 
 /// The free space with which a truncation or a swap of segments may begin. It holds the checkpoint of 10,000 logs.
 const CHANGE_BYTES: u64 = 512 << 10;
@@ -87,109 +80,38 @@ const HUNG_AFTER: Duration = Duration::from_secs(5);
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
 #[derive(Debug)]
 pub struct LogDir {
-    disk: Disk,
-    path: PathBuf,
-    /// The filesystem of the directory. Opened before the first write, because it reports only later write-back errors.
-    /// `None` if it can't be synced as a whole.
-    filesystem: Option<Filesystem>,
+    root: Arc<LogDirRoot>,
+    session: Session,
+    checkpoints: Checkpoints,
+    flush_journal: FlushJournal,
+    losses: LossNotes,
+    kept_logs: KeptLogs,
+    staged_logs: StagedLogs,
+    move_markers: MoveMarkers,
     open_files: Arc<OpenFiles>,
     producer_ids: Arc<DirProducerIdCount>,
-    failed: AtomicBool,
-    /// `true` if the next start can rely on the page cache if this process dies, and so has little to verify. The
-    /// session file in the directory tells it.
-    is_trusted: AtomicBool,
-    /// `true` if the last user of the directory was another program, such as Apache Kafka.
-    is_foreign: AtomicBool,
-    /// The epoch in which the last broker shut down gracefully, -1 if it didn't.
-    last_broker_epoch: AtomicI64,
-    /// `true` if the page cache of the last process may be gone with writes that were not synced.
-    may_have_lost_writes: AtomicBool,
-    /// The epoch in which this process's broker is registered, -1 without a registration.
-    broker_epoch: AtomicI64,
-    /// `true` if each log that is opened gets the mark that it counts even if another log directory, which is missing
-    /// now, has a log of the same name.
-    pub(crate) claims_logs: AtomicBool,
-    /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as
-    /// clean.
-    unopened: Mutex<BTreeSet<String>>,
-    /// The paths of the logs whose end recovery has removed or missed.
-    cut: Mutex<BTreeSet<PathBuf>>,
-    recovery_points: OffsetCheckpointFile,
-    log_start_offsets: OffsetCheckpointFile,
-    /// The names of the logs that may begin with any segment when they are opened next.
-    accepted_late_starts: Mutex<HashSet<String>>,
-    high_watermarks: OffsetCheckpointFile,
-    /// The offsets up to which the logs are compacted.
-    compacted: OffsetCheckpointFile,
-    journal: FlushJournalState,
     /// The thread that starts the write-back of segments, and removes closed files of the flush journal.
     background: Pool,
-    space: FreeSpaceReserve,
-    kept: KeptLogs,
-    /// The logs that wait for the creation of their topics.
-    staged: Mutex<Vec<StagedLog>>,
-    /// The notes about lost records that nobody has dealt with.
-    losses: Mutex<BTreeSet<LossNote>>,
-    /// The number of times that logs were added to the list of new logs since a checkpoint has replaced it.
-    new_log_appends: Mutex<u64>,
-    /// The list of new logs as this process has first read it.
-    earlier_new_logs: OnceLock<HashSet<(Uuid, String)>>,
     stalls: StallDetector,
-    /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
-    closed: ClosedLogSummaries,
-    /// The descriptions of the logs that this process closed, which are stored for the next start.
-    closing: Mutex<BTreeMap<String, ClosedLogSummary>>,
 }
-
-/// The error of writing to a log directory that had an I/O error earlier. The directory is read-only until the next
-/// start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the log directory failed earlier and accepts no writes")]
-pub struct LogDirFailed;
 
 impl LogDir {
     /// Returns the log directory at `path`, which must exist.
     pub fn new(disk: Disk, path: PathBuf) -> LogDir {
-        let disk = disk.watched();
-        let filesystem = disk.open_filesystem(&path);
-        if let Err(reason) = &filesystem
-            && reason.kind() == io::ErrorKind::Unsupported
-        {
-            tracing::info!(dir = %path.display(), %reason,
-                "the log directory syncs each file on its own, and has no flush journal");
-        }
-
+        let root = Arc::new(LogDirRoot::new(disk, path));
         LogDir {
-            filesystem: filesystem.ok(),
-            open_files: Arc::new(OpenFiles::new(disk.clone(), OPEN_FILES_MAX)),
-            disk,
-            path,
+            session: Session::new(Arc::clone(&root)),
+            checkpoints: Checkpoints::new(Arc::clone(&root)),
+            flush_journal: FlushJournal::new(Arc::clone(&root), flush_journal::FILE_BYTES),
+            losses: LossNotes::new(Arc::clone(&root)),
+            kept_logs: KeptLogs::new(Arc::clone(&root)),
+            staged_logs: StagedLogs::new(Arc::clone(&root)),
+            move_markers: MoveMarkers::new(Arc::clone(&root)),
+            open_files: Arc::new(OpenFiles::new(root.disk().clone(), OPEN_FILES_MAX)),
             producer_ids: Arc::default(),
-            failed: AtomicBool::new(false),
-            is_trusted: AtomicBool::new(false),
-            is_foreign: AtomicBool::new(false),
-            last_broker_epoch: AtomicI64::new(NO_EPOCH),
-            may_have_lost_writes: AtomicBool::new(false),
-            broker_epoch: AtomicI64::new(NO_EPOCH),
-            claims_logs: AtomicBool::new(false),
-            unopened: Mutex::default(),
-            cut: Mutex::default(),
-            recovery_points: OffsetCheckpointFile::new(RECOVERY_POINTS),
-            log_start_offsets: OffsetCheckpointFile::new(LOG_START_OFFSETS).with_copy(LOG_START_OFFSETS_COPY),
-            accepted_late_starts: Mutex::default(),
-            high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
-            compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
-            journal: FlushJournalState::default(),
             background: Pool::inline(),
-            space: FreeSpaceReserve::default(),
-            kept: KeptLogs::default(),
-            staged: Mutex::default(),
-            losses: Mutex::default(),
-            new_log_appends: Mutex::default(),
-            earlier_new_logs: OnceLock::new(),
             stalls: StallDetector::new(u64::MAX),
-            closed: ClosedLogSummaries::default(),
-            closing: Mutex::default(),
+            root,
         }
     }
 
@@ -199,7 +121,7 @@ impl LogDir {
         tracing::error!(dir = %path.display(), %error,
             "the log directory cannot be used; its partitions are offline until the next start");
         let dir = LogDir::new(disk, path);
-        dir.failed.store(true, Ordering::Release);
+        dir.root.mark_unusable();
         dir
     }
 
@@ -207,7 +129,7 @@ impl LogDir {
     /// [`host::FileSlice`] holds may come on top.
     #[must_use]
     pub fn with_open_files_max(self, max: usize) -> LogDir {
-        LogDir { open_files: Arc::new(OpenFiles::new(self.disk.clone(), max)), ..self }
+        LogDir { open_files: Arc::new(OpenFiles::new(self.disk().clone(), max)), ..self }
     }
 
     /// Sets the pool for writes that no client waits for. By default the calling thread makes them.
@@ -219,7 +141,7 @@ impl LogDir {
     /// Sets the size at which a file of the flush journal is full.
     #[cfg(test)]
     pub(crate) fn with_journal_file_bytes(self, bytes: u64) -> LogDir {
-        LogDir { journal: FlushJournalState::with_file_bytes(bytes), ..self }
+        LogDir { flush_journal: FlushJournal::new(Arc::clone(&self.root), bytes), ..self }
     }
 
     /// Sets how many producer ids the logs of the directory may remember together, besides 1,000 for each.
@@ -232,7 +154,8 @@ impl LogDir {
     /// 16 MiB by default.
     #[must_use]
     pub fn with_reserve_bytes(self, bytes: u64) -> LogDir {
-        LogDir { space: FreeSpaceReserve::with_reserve(bytes), ..self }
+        self.root.space().set_reserve_bytes(bytes);
+        self
     }
 
     /// Sets the duration from which on an operation makes the directory count as slow ([`LogDir::is_slow`]). With 0 it
@@ -242,12 +165,51 @@ impl LogDir {
         LogDir { stalls: StallDetector::new(u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)), ..self }
     }
 
+    /// Returns the top directory, which lists the logs and the directories beside them.
+    pub fn root(&self) -> &LogDirRoot {
+        &self.root
+    }
+
+    /// Returns the state in which the last process has left the directory.
+    pub fn session(&self) -> &Session {
+        &self.session
+    }
+
+    /// Returns the offsets that the directory stores for each of its logs.
+    pub fn checkpoints(&self) -> &Checkpoints {
+        &self.checkpoints
+    }
+
+    pub(crate) fn flush_journal(&self) -> &FlushJournal {
+        &self.flush_journal
+    }
+
+    /// Returns the notes about lost records.
+    pub fn losses(&self) -> &LossNotes {
+        &self.losses
+    }
+
+    /// Returns the logs of deleted topics that stay for an undelete.
+    pub fn kept_logs(&self) -> &KeptLogs {
+        &self.kept_logs
+    }
+
+    /// Returns the logs that wait for the creation of their topics.
+    pub fn staged_logs(&self) -> &StagedLogs {
+        &self.staged_logs
+    }
+
+    /// Returns the markers that decide between logs of one name in two log directories.
+    pub fn move_markers(&self) -> &MoveMarkers {
+        &self.move_markers
+    }
+
     /// Runs `operation`, which may wait for the disk or for the lock of a log. If it takes long, the directory counts
     /// as slow.
     #[inline]
     pub fn timed<R>(&self, operation: impl FnOnce() -> R) -> R {
         let began_ms = coarse_monotonic_ms();
-        let (result, now_ms) = (self.disk.waiting(began_ms, operation), coarse_monotonic_ms());
+        let (result, now_ms) = (self.disk().waiting(began_ms, operation), coarse_monotonic_ms());
         self.stalls.note(now_ms.saturating_sub(began_ms), now_ms);
         result
     }
@@ -277,27 +239,27 @@ impl LogDir {
     /// Returns the time for which the oldest running call of [`LogDir::timed`] has run, or by which any call to the
     /// disk is [overdue](Disk::present_wait). Does no I/O.
     pub fn present_wait(&self) -> Duration {
-        self.disk.present_wait()
+        self.disk().present_wait()
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no space
     /// since. Does no I/O.
     pub fn is_full(&self) -> bool {
-        self.space.is_full()
+        self.root.space().is_full()
     }
 
     /// Returns whether appends are still refused because the disk is full. Asks the filesystem for its free space only
     /// if they were.
     pub fn check_space(&self) -> io::Result<bool> {
         if self.is_full() {
-            self.space.note_available(&self.path, self.disk.available_bytes(&self.path)?);
+            self.root.space().note_available(self.path(), self.disk().available_bytes(self.path())?);
         }
         Ok(self.is_full())
     }
 
     /// Returns whether the disk is so low on space that kept logs of deleted topics are given up.
     pub fn is_low_on_space(&self) -> io::Result<bool> {
-        Ok(self.space.shortage(&self.disk, &self.path)? > 0)
+        Ok(self.root.space().shortage(self.disk(), self.path())? > 0)
     }
 
     /// Checks that the disk has space for `bytes` more, besides the bytes that appends must leave free
@@ -307,8 +269,8 @@ impl LogDir {
     /// `StorageFull` if it has no such room.
     pub(crate) fn take_space(&self, bytes: u64) -> io::Result<()> {
         loop {
-            match self.space.check(&self.disk, &self.path, bytes) {
-                Err(error) if is_storage_full(&error) && self.deleted_topics().remove_some_kept() => {}
+            match self.root.space().check(self.disk(), self.path(), bytes) {
+                Err(error) if is_storage_full(&error) && self.kept_logs().remove_some_kept() => {}
                 checked => return checked,
             }
         }
@@ -316,7 +278,7 @@ impl LogDir {
 
     /// Notes that an append was refused for want of space, so that the disk counts as full.
     pub(crate) fn enter_full(&self) {
-        self.space.note_full(&self.path);
+        self.root.space().note_full(self.path());
     }
 
     /// Returns the number of segment files that are open in this log directory.
@@ -339,55 +301,40 @@ impl LogDir {
 
     /// Returns the filesystem of the log directory.
     pub fn disk(&self) -> &Disk {
-        &self.disk
+        self.root.disk()
     }
 
     /// Returns whether one sync can make all files of the log directory durable. If not, each file needs its own sync.
     /// The result never changes.
     pub fn can_sync_filesystem(&self) -> bool {
-        self.filesystem.is_some()
+        self.root.can_sync_filesystem()
     }
 
-    /// Makes everything durable that was written to the filesystem of the log directory.
-    ///
-    /// # Panics
-    /// Unless [`LogDir::can_sync_filesystem`].
     pub(crate) fn sync_filesystem(&self) -> io::Result<()> {
-        self.filesystem.as_ref().expect("the caller has checked that the filesystem can be synced").sync()
+        self.root.sync_filesystem()
     }
 
     /// Returns the path of the log directory.
     pub fn path(&self) -> &Path {
-        &self.path
+        self.root.path()
     }
 
     /// Returns whether the log directory has failed, by an I/O error of a write or sync. Nothing is written to it after
     /// that, until the next start.
     pub fn failed(&self) -> bool {
-        self.failed.load(Ordering::Acquire)
+        self.root.failed()
     }
 
     pub(crate) fn check(&self) -> Result<(), LogDirFailed> {
-        if self.failed() { Err(LogDirFailed) } else { Ok(()) }
+        self.root.check()
     }
 
-    /// Returns `result`, the result of a write, unchanged. An error fails the log directory, unless the disk is full or
-    /// the process has no descriptor left.
     pub(crate) fn watch<T>(&self, result: io::Result<T>) -> io::Result<T> {
-        match result {
-            Err(error) if is_storage_full(&error) => Err(error),
-            result => self.watch_sync(result),
-        }
+        self.root.watch(result)
     }
 
-    /// Returns `result` unchanged: the result of a sync. Every error fails the log directory, even a full disk: a sync
-    /// that finds no space has lost what was written. The only exception is a lack of descriptors.
     pub(crate) fn watch_sync<T>(&self, result: io::Result<T>) -> io::Result<T> {
-        result.inspect_err(|error| {
-            if !is_out_of_descriptors(error) {
-                self.fail(error);
-            }
-        })
+        self.root.watch_sync(result)
     }
 
     /// Checks that the small files and the new names of a [`LogDir::change_whole`] fit on the disk. They may use the
@@ -396,44 +343,29 @@ impl LogDir {
     /// # Errors
     /// `StorageFull` if they may not fit.
     pub(crate) fn check_space_for_change(&self) -> io::Result<()> {
-        let has_space = self.disk.available_bytes(&self.path)? >= CHANGE_BYTES;
+        let has_space = self.disk().available_bytes(self.path())? >= CHANGE_BYTES;
         if has_space { Ok(()) } else { Err(io::ErrorKind::StorageFull.into()) }
     }
 
-    /// Runs `change`, which leaves memory and files different if it stops halfway. So it waits for descriptors, and
-    /// every error fails the log directory.
     pub(crate) fn change_whole<T>(&self, change: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
-        host::awaiting_descriptors(change).inspect_err(|error| self.fail(error))
-    }
-
-    /// Fails the log directory because of `error`: nothing is written to it from now on.
-    pub(crate) fn fail(&self, error: &io::Error) {
-        // Only the first of several threads reports the failure.
-        if !self.failed.swap(true, Ordering::AcqRel) {
-            // The page cache may hold writes that never reach the disk, so the next start must not rely on it. An error
-            // here is ignored: the first error is the one to report.
-            let _ = last_shutdown::forget(&self.disk, &self.path);
-            tracing::error!(dir = %self.path.display(), %error,
-                "the log directory failed after an I/O error; nothing is written to it until the next start");
-        }
+        self.root.change_whole(change)
     }
 
     /// Returns the topic id in the file `partition.metadata` of the log `name`. Returns `None` if the log or the file
     /// doesn't exist, or the file is malformed.
     pub fn topic_id(&self, name: &str) -> io::Result<Option<Uuid>> {
-        let bytes = files::read_if_there(&self.disk, &self.path.join(name).join(files::PARTITION_METADATA))?;
-        Ok(bytes.and_then(|bytes| partition_metadata::decode(&bytes)))
+        self.root.topic_id(name)
     }
 
     /// Returns the topic id of the log `name`. If `is_known` is `false` for the id in `partition.metadata`, the disk
     /// may have changed the file. Then the copy with a checksum decides, and the file is written again.
     pub fn settled_topic_id(&self, name: &str, is_known: impl Fn(Uuid) -> bool) -> io::Result<Option<Uuid>> {
-        let closed = self.closed.topic_id(&self.disk, &self.path, name);
+        let closed = self.session.closed_log_topic_id(name);
         let found = if closed.is_some() { closed } else { self.topic_id(name)? };
         if found.is_some_and(&is_known) {
             return Ok(found);
         }
-        let copy = files::read_if_there(&self.disk, &self.path.join(name).join(files::PARTITION_METADATA_COPY))?;
+        let copy = files::read_if_there(self.disk(), &self.path().join(name).join(files::PARTITION_METADATA_COPY))?;
         let copied = copy.as_deref().and_then(checkpoint::without_checksum).and_then(partition_metadata::decode);
         let Some(id) = copied.filter(|id| is_known(*id)) else { return Ok(found) };
         tracing::warn!(log = name, topic_id = %id,
@@ -443,15 +375,15 @@ impl LogDir {
     }
 
     pub(crate) fn write_topic_id(&self, name: &str, id: Uuid) -> io::Result<()> {
-        let path = self.path.join(name);
+        let path = self.path().join(name);
         partition_metadata::encode(id)
             .iter()
-            .try_for_each(|(file, text)| self.disk.write_atomic(&path.join(file), text))
+            .try_for_each(|(file, text)| self.disk().write_atomic(&path.join(file), text))
     }
 
     /// Returns whether the directory of the log `name` exists, whatever is in it.
     pub fn has(&self, name: &str) -> io::Result<bool> {
-        self.disk.exists(&self.path.join(name))
+        self.root.has(name)
     }
 }
 

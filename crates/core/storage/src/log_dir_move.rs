@@ -61,7 +61,7 @@ pub struct LogDirMoveResult {
     /// The reason why the log is still in the old directory; `None` if it was moved.
     pub error: Option<io::Error>,
     /// The directory that is no longer used: that of the old log, or that of the copy if the move failed. The caller
-    /// removes it with [`Listing::delete_dir`].
+    /// removes it with [`LogDirRoot::delete_dir`].
     pub set_aside: Option<PathBuf>,
 }
 
@@ -75,10 +75,10 @@ impl FutureLog {
         }
         // `from` may have a mark from an earlier move. The place that the log came from has nothing left, and two marks
         // would prove nothing.
-        from.arrivals().forget_move(name)?;
+        from.move_markers().forget_move(name)?;
         let path = to.future_path(name, from.topic_id(name)?.unwrap_or_default());
         if to.disk().exists(&path)? {
-            to.listing().delete_dir(&path, &Reason::LogMoved)?;
+            to.root().delete_dir(&path, &Reason::LogMoved)?;
         }
         to.watch(to.disk().create_dir_all(&path))?;
         let (copied, sealed, beside) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
@@ -174,7 +174,7 @@ impl FutureLog {
 
     /// Removes the copy of a log that shall stay where it is. If that fails, the next start tries again.
     pub fn abandon(self) {
-        if let Err(error) = self.to.listing().delete_dir(&self.path, &Reason::LogMoved) {
+        if let Err(error) = self.to.root().delete_dir(&self.path, &Reason::LogMoved) {
             tracing::warn!(path = %self.path.display(), %error,
                 "the unused copy of a log could not be removed; the next start tries again");
         }
@@ -220,10 +220,10 @@ impl FutureLog {
         if !self.to.has(&self.name).unwrap_or(true) {
             return Ok(None);
         }
-        if let Ok(path) = self.to.listing().set_aside(&self.name) {
+        if let Ok(path) = self.to.set_aside(&self.name) {
             return Ok(Some(path));
         }
-        self.from.arrivals().claim(&self.name)?;
+        self.from.move_markers().claim(&self.name)?;
         Ok(None)
     }
 
@@ -238,7 +238,7 @@ impl FutureLog {
             log.mark_deleted()
         });
         // The mark goes last, because it decides between the two logs as long as both have the name.
-        match deleted.and_then(|path| self.to.arrivals().forget_move(&self.name).map(|()| path)) {
+        match deleted.and_then(|path| self.to.move_markers().forget_move(&self.name).map(|()| path)) {
             Ok(path) => Some(path),
             Err(error) => {
                 let dir = self.from.path().display();

@@ -119,7 +119,7 @@ fn try_open(
     // This process may have had the log open before, and recovery may shorten it.
     dir.flush_journal().release([name])?;
     let path = dir.path().join(name);
-    let has_arrived = dir.arrivals().came_after(stop, name)?;
+    let has_arrived = dir.came_after(stop, name)?;
     let stop = if has_arrived { LastShutdown::Unknown } else { stop };
     let start = dir.checkpoints().log_start_offset(name)?;
     // Kafka's checkpoint has no checksum, so the offset may be garbage.
@@ -143,7 +143,7 @@ fn try_open(
             dir.session().take_closed_log(name).and_then(|closed| closed_log::resume(opening, closed))
     {
         // Before the log can take an append, which a log of this name in a missing directory would lack.
-        dir.arrivals().claim_if_asked(name)?;
+        dir.move_markers().claim_if_asked(name)?;
         dir.checkpoints().note_recovery_point(name, recovered.recovery_point())?;
         return Ok(recovered);
     }
@@ -156,7 +156,7 @@ fn try_open(
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(error.into()),
         recovered => dir.watch(recovered)?,
     };
-    dir.arrivals().claim_if_asked(name)?;
+    dir.move_markers().claim_if_asked(name)?;
     dir.checkpoints().lower_high_watermark(name, recovered.next_offset)?;
     // Many logs may be opened before the first one is used.
     recovered.segments.iter().for_each(|segment| segment.close_files());

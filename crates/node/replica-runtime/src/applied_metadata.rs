@@ -17,14 +17,14 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Returns the latest position in the metadata of `cluster` that one of `dirs` has noted.
 pub fn read(dirs: &LogDirs, cluster: Uuid) -> Option<AppliedPosition> {
-    let notes = dirs.working().filter_map(|(_, dir)| dir.session().applied_metadata());
+    let notes = dirs.working().filter_map(|(_, dir)| dir.applied_metadata());
     let positions = notes.filter_map(|note| AppliedPosition::parse(note.strip_prefix(&cluster.to_string())?));
     positions.max_by_key(|position| position.end.offset)
 }
 
 /// Notes `position` of the metadata of `cluster` in `dir`.
 pub fn store(dir: &LogDir, cluster: Uuid, position: AppliedPosition) -> io::Result<()> {
-    dir.session().store_applied_metadata(&format!("{cluster} {position}\n"))
+    dir.store_applied_metadata(&format!("{cluster} {position}\n"))
 }
 
 /// The writer of the note in one log directory.

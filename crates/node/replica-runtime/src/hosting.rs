@@ -573,9 +573,9 @@ impl HostedLogs {
     /// older metadata would take the logs for wanted.
     fn retire_kept(&self, image: &Image, now: Duration) {
         for dir in self.opener.dirs.all() {
-            dir.deleted_topics().keep_only(|id| image.deleted_topics().by_id(id).is_some());
+            dir.kept_logs().keep_only(|id| image.deleted_topics().by_id(id).is_some());
             // After an error the periodic tasks try again, and report it.
-            let logs = dir.deleted_topics().give_up_unwanted().unwrap_or_default();
+            let logs = dir.kept_logs().give_up_unwanted().unwrap_or_default();
             logs.into_iter().for_each(|path| self.trash.add_log(path, Reason::TopicDeleted, now));
         }
     }
@@ -606,9 +606,7 @@ impl HostedLogs {
             let dir = partition.dir();
             let described = match retired {
                 OutOfServiceLog::Log(log) => log.describe_to_keep(topic.id, partition.high_watermark().offset),
-                OutOfServiceLog::Broken => {
-                    dir.deleted_topics().describe_to_keep(&log_name(&topic.name, partition.index()), topic.id)
-                }
+                OutOfServiceLog::Broken => dir.describe_to_keep(&log_name(&topic.name, partition.index()), topic.id),
                 OutOfServiceLog::Already => continue,
             };
             shares[dirs.index_of(dir)].push((topic.id, described));
@@ -633,7 +631,7 @@ impl HostedLogs {
                     owners.push((topic, partition));
                 }
                 OutOfServiceLog::Broken => {
-                    let renamed = partition.dir().listing().set_aside(&log_name(&topic.name, partition.index()));
+                    let renamed = partition.dir().set_aside(&log_name(&topic.name, partition.index()));
                     set_aside.push(((topic, partition), renamed));
                 }
                 OutOfServiceLog::Already => {}
@@ -648,7 +646,7 @@ impl HostedLogs {
             match set_aside {
                 Ok(path) if kept.contains(&path) => {
                     // The trash has these files under the old name of their directory.
-                    let expired = partition.dir().deleted_topics().retired_files_in(&path).unwrap_or_default();
+                    let expired = partition.dir().retired_files_in(&path).unwrap_or_default();
                     expired.into_iter().for_each(|file| self.trash.add(file, now));
                 }
                 Ok(path) if lists_deleted && is_deleted => self.trash.add_log(path, reason, now),

@@ -287,7 +287,7 @@ impl LogDirs {
     pub fn resolve_duplicates(&self) -> Result<Vec<(usize, LeftoverPartitionDir)>, DuplicateLogError> {
         let set_aside = if self.dirs.len() > 1 { self.set_older_aside()? } else { Vec::new() };
         if self.may_hide_logs() {
-            self.working().for_each(|(_, dir)| dir.arrivals().claim_logs());
+            self.working().for_each(|(_, dir)| dir.move_markers().claim_logs());
         }
         Ok(set_aside)
     }
@@ -298,7 +298,7 @@ impl LogDirs {
         let all: Vec<&LogDir> = self.working().map(|(_, dir)| &**dir).collect();
         for (index, dir) in self.working().filter(|_| all.len() > 1) {
             let logs = listed.0[index].iter().map(|(name, _)| name.as_str());
-            if let Err(error) = dir.arrivals().adopt_moved(stops[index], logs, &all) {
+            if let Err(error) = dir.adopt_moved(stops[index], logs, &all) {
                 tracing::error!(dir = %dir.path().display(), %error,
                     "the offsets of partitions that were moved by hand cannot be stored; deleted records may be back");
             }
@@ -307,34 +307,34 @@ impl LogDirs {
 
     /// Returns whether any working log directory has the log `name`.
     pub fn have(&self, name: &str) -> io::Result<bool> {
-        self.working().try_fold(false, |found, (_, dir)| Ok(found || dir.listing().holds_log(name)?))
+        self.working().try_fold(false, |found, (_, dir)| Ok(found || dir.root().holds_log(name)?))
     }
 
     /// Returns whether the logs of this node may be older than others of the same names in a log directory that could
     /// not be searched at the start. Such a log must not be moved, because the move would remove the mark that says so.
     pub fn may_be_older(&self) -> bool {
-        self.dirs.iter().any(|dir| dir.arrivals().claims_logs())
+        self.dirs.iter().any(|dir| dir.move_markers().claims_logs())
     }
 
     fn set_older_aside(&self) -> Result<Vec<(usize, LeftoverPartitionDir)>, DuplicateLogError> {
         let (mut set_aside, mut seen) = (Vec::new(), HashMap::new());
         for (index, dir) in self.working() {
-            let logs = match dir.listing().all_logs() {
+            let logs = match dir.root().all_logs() {
                 // A failed directory opens no logs, so its duplicates do no harm.
                 Err(_) if dir.failed() => continue,
                 logs => logs?,
             };
             for log in logs {
                 // A directory that only has the name of a log is no duplicate.
-                if seen.contains_key(&log) && !dir.listing().holds_log(&log)? {
+                if seen.contains_key(&log) && !dir.root().holds_log(&log)? {
                     continue;
                 }
                 if let Some(other) = seen.insert(log.clone(), index)
-                    && self.dirs[other].listing().holds_log(&log)?
+                    && self.dirs[other].root().holds_log(&log)?
                 {
                     let (newer, older) = self.newer(&log, other, index)?;
                     // Only a copy is known to have all records of the older log.
-                    let kind = match self.dirs[newer].arrivals().was_copied_here(&log)? {
+                    let kind = match self.dirs[newer].move_markers().was_copied_here(&log)? {
                         true => LeftoverPartitionDirKind::Deleted,
                         false => LeftoverPartitionDirKind::Stray,
                     };
@@ -344,11 +344,11 @@ impl LogDirs {
                         %dir,
                         "a partition was moved to another log directory; its outdated log is renamed"
                     );
-                    let aside = self.dirs[older].listing().set_all_aside(&[&log], kind)?;
+                    let aside = self.dirs[older].set_all_aside(&[&log], kind)?;
                     set_aside.extend(aside.into_iter().map(|leftover| (older, leftover)));
                     // The mark goes last: after a crash before the rename, it must still say which log is the newer
                     // one.
-                    self.dirs[newer].arrivals().forget_move(&log)?;
+                    self.dirs[newer].move_markers().forget_move(&log)?;
                     seen.insert(log, newer);
                 }
             }
@@ -359,7 +359,7 @@ impl LogDirs {
     /// Returns the indexes of two log directories that both have `log`: first the one with the newer log.
     fn newer(&self, log: &str, one: usize, other: usize) -> Result<(usize, usize), DuplicateLogError> {
         let dir = |index: usize| &self.dirs[index];
-        match (dir(one).arrivals().was_moved_here(log)?, dir(other).arrivals().was_moved_here(log)?) {
+        match (dir(one).move_markers().was_moved_here(log)?, dir(other).move_markers().was_moved_here(log)?) {
             (true, false) => Ok((one, other)),
             (false, true) => Ok((other, one)),
             _ => {
@@ -399,7 +399,7 @@ pub fn log_name(topic: &str, index: PartitionIndex) -> String {
 
 /// Stores the time that `clock` believes in `dir`, for the next start.
 pub fn store_clock_note(dir: &LogDir, clock: &Clock) {
-    if let Some(Err(error)) = clock.note().map(|note| dir.session().store_clock_note(&note)) {
+    if let Some(Err(error)) = clock.note().map(|note| dir.store_clock_note(&note)) {
         tracing::warn!(dir = %dir.path().display(), %error, "the time of the clock could not be stored");
     }
 }
@@ -410,7 +410,7 @@ fn has_log_of(dir: &LogDir, name: &str, id: Uuid) -> io::Result<bool> {
     match dir.settled_topic_id(name, |known| known == id)? {
         Some(found) if found == id => Ok(true),
         Some(_) => {
-            let aside = dir.listing().set_all_aside(&[name], LeftoverPartitionDirKind::Stray)?;
+            let aside = dir.set_all_aside(&[name], LeftoverPartitionDirKind::Stray)?;
             tracing::warn!(
                 log = name,
                 renamed_to = aside[0].name,
@@ -426,7 +426,7 @@ fn has_log_of(dir: &LogDir, name: &str, id: Uuid) -> io::Result<bool> {
 fn has_log_without_id(dir: &LogDir, name: &str) -> io::Result<bool> {
     let has = dir.has(name)?;
     // With a log in it, the directory would be renamed when the topic is deleted.
-    if has && dir.listing().holds_only_unknown(name)? {
+    if has && dir.root().holds_only_unknown(name)? {
         let text = format!("{} holds files that no broker has written: move it away", dir.path().join(name).display());
         return Err(io::Error::new(io::ErrorKind::AlreadyExists, text));
     }

@@ -90,10 +90,7 @@ impl TopicCopies {
     /// Returns the partitions of the deleted `topics` whose logs this broker keeps, each with the id of its topic.
     /// Leaves out logs that are about to be removed because their disk is low on space, and unreadable ones.
     pub fn kept_partitions(&self, topics: &[TopicId]) -> HashSet<(TopicId, PartitionIndex)> {
-        self.dirs
-            .working()
-            .flat_map(|(_, dir)| dir.deleted_topics().kept_partitions(topics).unwrap_or_default())
-            .collect()
+        self.dirs.working().flat_map(|(_, dir)| dir.kept_logs().kept_partitions(topics).unwrap_or_default()).collect()
     }
 
     /// Builds the logs of the new topic `target` from this broker's logs of `source`, durably. Returns the results in
@@ -162,8 +159,8 @@ impl TopicCopies {
 
     fn remove_staged(&self, is_removed: impl Fn(&storage::StagedLog) -> bool) {
         for dir in self.dirs.all() {
-            for log in dir.arrivals().take_staged(&is_removed) {
-                if let Err(error) = dir.listing().delete_dir(&log.holder, &deletion::Reason::StagedLogUnused) {
+            for log in dir.staged_logs().take_staged(&is_removed) {
+                if let Err(error) = dir.root().delete_dir(&log.holder, &deletion::Reason::StagedLogUnused) {
                     tracing::warn!(path = %log.holder.display(), %error,
                         "an unused log of a fork or an undelete could not be removed; the next start tries again");
                 }

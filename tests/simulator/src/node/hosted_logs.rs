@@ -93,7 +93,7 @@ impl HostedLogs {
         };
         let deleted = self.replicas.follow(image, topic_config, open)?;
         if is_first {
-            self.dir.session().recovery_is_complete()?;
+            self.dir.recovery_is_complete()?;
         }
         self.closed = Some(closed);
         for ((topic, index), log) in deleted {
@@ -132,10 +132,10 @@ impl HostedLogs {
         image: &Image,
         history: &MetadataHistory,
     ) -> Result<BTreeSet<PartitionKey>, ProcessExit> {
-        self.dir.session().begin_session()?;
+        self.dir.begin_session()?;
         self.copies.resume(image, self.stop)?;
         let mut closed = BTreeSet::new();
-        for name in self.dir.listing().all_logs()? {
+        for name in self.dir.root().all_logs()? {
             let id = self.dir.topic_id(&name)?.unwrap_or_default();
             let index = name.rsplit_once('-').and_then(|(_, index)| index.parse().ok());
             let index = PartitionIndex(index.expect("logs have the number of a partition"));
@@ -148,7 +148,7 @@ impl HostedLogs {
                 closed.insert((id, index));
             } else if id != Uuid::ZERO {
                 history.check_unwanted(self.id, id, index)?;
-                self.dir.listing().set_all_aside(&[&name], LeftoverPartitionDirKind::Stray)?;
+                self.dir.set_all_aside(&[&name], LeftoverPartitionDirKind::Stray)?;
             }
         }
         Ok(closed)
@@ -231,7 +231,7 @@ impl HostedLogs {
         let closed = self.dir.close_logs(self.replicas.close(), 1);
         closed.into_iter().collect::<Result<Vec<()>, _>>()?;
         // The mark comes last: it promises that every log was closed without an error.
-        Ok(self.dir.session().mark_clean_shutdown()?)
+        Ok(self.dir.mark_clean_shutdown()?)
     }
 }
 

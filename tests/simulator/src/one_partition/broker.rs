@@ -50,9 +50,9 @@ impl Broker {
     }
 
     pub(crate) fn open(&mut self, controller: &Controller) -> Outcome<()> {
-        self.dir.session().begin_session()?;
+        self.dir.begin_session()?;
         self.follow(controller)?;
-        Ok(self.dir.session().recovery_is_complete()?)
+        Ok(self.dir.recovery_is_complete()?)
     }
 
     pub(crate) fn partition(&self) -> Option<&Arc<Partition>> {

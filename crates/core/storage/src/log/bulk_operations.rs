@@ -52,7 +52,7 @@ impl LogDir {
     /// and `flush.ms` if only the process died: [`LogDir::sync_all`] makes those durable later.
     ///
     /// A log that can't be opened doesn't affect the others, but a failed sync fails the log directory. If all logs of
-    /// the directory are open, recovery is complete ([`Session::recovery_is_complete`]).
+    /// the directory are open, recovery is complete ([`LogDir::recovery_is_complete`]).
     pub fn open_logs(
         self: &Arc<Self>,
         wanted: &[(String, Arc<LogConfig>)],
@@ -75,7 +75,7 @@ impl LogDir {
         self.session().forget_closed_logs();
         if !self.session().is_trusted() && logs.iter().all(Result::is_ok) && self.are_all(wanted).unwrap_or(false) {
             // Without the session file only the next start takes longer.
-            if let Err(error) = self.session().recovery_is_complete() {
+            if let Err(error) = self.recovery_is_complete() {
                 tracing::warn!(dir = %self.path().display(), %error,
                     "the session file could not be stored; a start after a crash of this process takes longer");
             }
@@ -145,8 +145,8 @@ impl LogDir {
         let mut names: Vec<&str> = wanted.iter().map(|(name, _)| name.as_str()).collect();
         names.sort_unstable();
         let is_missed =
-            |log: &String| names.binary_search(&log.as_str()).is_err() && self.listing().holds_log(log).unwrap_or(true);
-        Ok(!self.listing().logs()?.iter().any(is_missed))
+            |log: &String| names.binary_search(&log.as_str()).is_err() && self.root().holds_log(log).unwrap_or(true);
+        Ok(!self.root().logs()?.iter().any(is_missed))
     }
 
     /// Creates logs as [`Log::create`] does, on `threads` threads and with few syncs. Returns the results in the order
@@ -160,7 +160,7 @@ impl LogDir {
             return side_by_side(wanted, threads, |new| Log::create(self, &new.name, new.topic_id, new.config));
         }
         // First, so that no crash leaves a new log with the offsets of an earlier one of its name.
-        if let Err(error) = self.checkpoints().forget_before_creation(wanted.iter().map(|new| new.name.as_str())) {
+        if let Err(error) = self.forget_before_creation(wanted.iter().map(|new| new.name.as_str())) {
             return wanted.iter().map(|_| Err(OpenError::Io(same(&error)))).collect();
         }
         let created = side_by_side(wanted.iter().collect(), threads, |new| self.create_files(new));
@@ -202,7 +202,7 @@ impl LogDir {
     pub fn delete_logs(&self, logs: Vec<Log>) -> Vec<io::Result<PathBuf>> {
         let checked = self.check().map_err(io::Error::other);
         // The checkpoints come first, so that a later log of such a name never gets these offsets.
-        if let Err(error) = checked.and_then(|()| self.checkpoints().forget_deleted(logs.iter().map(Log::name))) {
+        if let Err(error) = checked.and_then(|()| self.forget_deleted(logs.iter().map(Log::name))) {
             return logs.iter().map(|_| Err(same(&error))).collect();
         }
         let rename = |log: Log| {
@@ -211,7 +211,7 @@ impl LogDir {
             let _sealed = reader.shared().sealed();
             // Must come before the renaming: this log may not open files of the next log with its name.
             log.files().mark_deleted();
-            self.listing().rename_deleted(log.name()).inspect(|dir| log.files().moved_to(dir))
+            self.rename_deleted(log.name()).inspect(|dir| log.files().moved_to(dir))
         };
         let renamed: Vec<_> = logs.into_iter().map(rename).collect();
         // One sync makes all new names durable. No deletion is reported before it.
@@ -245,7 +245,7 @@ impl LogDir {
         if is_new {
             return Ok(self.watch(recovery::create(self, &new.name, &new.config))?);
         }
-        self.deleted_topics().resume_stray_start(&new.name)?;
+        self.resume_stray_start(&new.name)?;
         recovery::open(self, &new.name, &new.config, LastShutdown::Unknown, RecoverySyncMode::ByCaller)
     }
 }

@@ -1,6 +1,5 @@
 //! Prepares the log of a deleted topic to be kept, and opens a kept log.
 
-use crate::log_dir::DeletedTopics;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use crate::segment::rename_for_deletion::retired_before;
 const VERIFIED: &str = "verified";
 
 impl Log {
-    /// Describes this log of the deleted topic `id` for [`DeletedTopics::keep`], and frees the disk space that is
+    /// Describes this log of the deleted topic `id` for [`KeptLogs::keep`], and frees the disk space that is
     /// reserved for appends. The log must take no more batches, and is no longer compacted.
     pub fn describe_to_keep(&mut self, id: Uuid, high_watermark: Offset) -> io::Result<KeptLog> {
         self.dir.check().map_err(io::Error::other)?;
@@ -29,7 +28,7 @@ impl Log {
             let finished = self.active.finish();
             self.dir.watch(finished)?;
         }
-        let noted = self.dir.deleted_topics().describe_with_bytes(self.name(), id, self.reader().size_bytes())?;
+        let noted = self.dir.describe_with_bytes(self.name(), id, self.reader().size_bytes())?;
         // DeleteRecords notes a higher start before the log has it.
         let start = noted.start.max(self.shared.log_start_offset());
         Ok(KeptLog { start, high_watermark, end: Some(self.next_offset), ..noted })
@@ -38,7 +37,7 @@ impl Log {
     /// Opens and verifies the log `kept`, and seals its last segment. The checkpoints of `dir` don't have the log, so
     /// the caller may only read it.
     pub(crate) fn open_kept(dir: &Arc<LogDir>, kept: &KeptLog) -> Result<Log, OpenError> {
-        let _opening = dir.deleted_topics().lock_kept_opening();
+        let _opening = dir.kept_logs().lock_kept_opening();
         dir.check()?;
         let (disk, path) = (dir.disk(), dir.path().join(&kept.dir_name));
         let last = files::offsets(disk, &path, files::LOG)?.pop();
@@ -59,10 +58,10 @@ impl Log {
     }
 }
 
-impl DeletedTopics<'_> {
+impl LogDir {
     /// Returns the files in the directory `log` of a kept log that had left the log before its topic was deleted. The
     /// caller removes them: expired records are not kept.
-    pub fn retired_files_in(self, log: &Path) -> io::Result<Vec<PathBuf>> {
-        retired_before(self.0.disk(), log)
+    pub fn retired_files_in(&self, log: &Path) -> io::Result<Vec<PathBuf>> {
+        retired_before(self.disk(), log)
     }
 }

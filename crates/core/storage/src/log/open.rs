@@ -21,12 +21,12 @@ impl Log {
     ) -> Result<Log, OpenError> {
         dir.check()?;
         // First, so that no crash leaves the new log with the offsets of an earlier one of its name.
-        dir.checkpoints().forget_before_creation([name])?;
+        dir.forget_before_creation([name])?;
         dir.watch(dir.disk().create_dir_all(&dir.path().join(name)))?;
         dir.watch(dir.write_topic_id(name, topic_id))?;
         // The name of the log's directory is durable only after a sync of its parent.
         dir.watch(dir.disk().sync_dir(dir.path()))?;
-        dir.deleted_topics().resume_stray_start(name)?;
+        dir.resume_stray_start(name)?;
         // An interrupted creation may have left segments, of which nothing is known.
         Log::open(dir, name, config, LastShutdown::Unknown)
     }

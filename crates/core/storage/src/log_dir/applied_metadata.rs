@@ -3,30 +3,30 @@
 //! The file has a CRC-32C in hex, then one line of text. It is not synced: an older note or none can only hide that the
 //! controllers have lost the changes of the last moments.
 
-use crate::log_dir::Session;
 use std::io;
 
 use deletion::{DirKind, Reason, delete_file};
 
+use super::LogDir;
 use crate::files::{self, Durable, checkpoint};
 
 const APPLIED_METADATA: &str = ".ottla-metadata";
 
-impl Session<'_> {
+impl LogDir {
     /// Returns the text of the note about the applied metadata; `None` if the file is missing, damaged or unreadable.
-    pub fn applied_metadata(self) -> Option<String> {
-        let bytes = files::read_if_there(&self.0.disk, &self.0.path.join(APPLIED_METADATA)).ok()??;
+    pub fn applied_metadata(&self) -> Option<String> {
+        let bytes = files::read_if_there(self.disk(), &self.path().join(APPLIED_METADATA)).ok()??;
         Some(str::from_utf8(checkpoint::without_checksum(&bytes)?).ok()?.to_owned())
     }
 
     /// Removes the note about the applied metadata, if there is one.
-    pub fn forget_applied_metadata(self) -> io::Result<()> {
-        delete_file(&self.0.disk, DirKind::Data, &self.0.path.join(APPLIED_METADATA), &Reason::Outdated)
+    pub fn forget_applied_metadata(&self) -> io::Result<()> {
+        delete_file(self.disk(), DirKind::Data, &self.path().join(APPLIED_METADATA), &Reason::Outdated)
     }
 
     /// Replaces the note about the applied metadata.
-    pub fn store_applied_metadata(self, text: &str) -> io::Result<()> {
+    pub fn store_applied_metadata(&self, text: &str) -> io::Result<()> {
         let bytes = checkpoint::with_checksum(text.as_bytes());
-        self.0.watch(files::replace(&self.0.disk, &self.0.path.join(APPLIED_METADATA), &bytes, Durable::No))
+        self.watch(files::replace(self.disk(), &self.path().join(APPLIED_METADATA), &bytes, Durable::No))
     }
 }

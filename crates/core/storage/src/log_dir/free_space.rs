@@ -7,7 +7,7 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use host::Disk;
 
@@ -19,19 +19,23 @@ const HYSTERESIS_BYTES: u64 = 16 << 20;
 /// The reserve of a log directory's filesystem, and whether the disk counts as full.
 #[derive(Debug)]
 pub(crate) struct FreeSpaceReserve {
-    reserve_bytes: u64,
+    reserve_bytes: AtomicU64,
     is_full: AtomicBool,
 }
 
 impl Default for FreeSpaceReserve {
     fn default() -> FreeSpaceReserve {
-        FreeSpaceReserve::with_reserve(RESERVE_BYTES)
+        FreeSpaceReserve { reserve_bytes: AtomicU64::new(RESERVE_BYTES), is_full: AtomicBool::new(false) }
     }
 }
 
 impl FreeSpaceReserve {
-    pub(crate) fn with_reserve(reserve_bytes: u64) -> FreeSpaceReserve {
-        FreeSpaceReserve { reserve_bytes, is_full: AtomicBool::new(false) }
+    pub(crate) fn set_reserve_bytes(&self, bytes: u64) {
+        self.reserve_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    fn reserve_bytes(&self) -> u64 {
+        self.reserve_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no space
@@ -46,7 +50,7 @@ impl FreeSpaceReserve {
     /// `StorageFull` if it has no such room.
     pub(crate) fn check(&self, disk: &Disk, dir: &Path, bytes: u64) -> io::Result<()> {
         let available = disk.available_bytes(dir)?;
-        if available < bytes.saturating_add(self.reserve_bytes) {
+        if available < bytes.saturating_add(self.reserve_bytes()) {
             return Err(io::ErrorKind::StorageFull.into());
         }
         self.note_available(dir, available);
@@ -58,7 +62,7 @@ impl FreeSpaceReserve {
     /// with less than 32 MiB.
     pub(crate) fn shortage(&self, disk: &Disk, dir: &Path) -> io::Result<u64> {
         let margin = (disk.total_bytes(dir)? / 20).clamp(2 * HYSTERESIS_BYTES, 8 << 30);
-        let missing = self.reserve_bytes.saturating_add(margin).saturating_sub(disk.available_bytes(dir)?);
+        let missing = self.reserve_bytes().saturating_add(margin).saturating_sub(disk.available_bytes(dir)?);
         // A quota may refuse appends although the filesystem has room.
         Ok(missing.max(self.is_full().into()))
     }
@@ -75,7 +79,7 @@ impl FreeSpaceReserve {
     /// disk no longer counts as full, and appends are accepted.
     pub(crate) fn note_available(&self, dir: &Path, available: u64) {
         // Without the margin the state would change with each segment that is written or removed.
-        let is_enough = available >= self.reserve_bytes.saturating_add(HYSTERESIS_BYTES);
+        let is_enough = available >= self.reserve_bytes().saturating_add(HYSTERESIS_BYTES);
         if is_enough && self.is_full() && self.is_full.swap(false, Ordering::Relaxed) {
             tracing::info!(dir = %dir.display(), available, "the disk has space again: appends are accepted");
         }

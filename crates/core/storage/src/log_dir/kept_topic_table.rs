@@ -2,26 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use parking_lot::Mutex;
 use record::{Timestamp, Uuid};
-
-use super::kept_topic_file::KeptTopic;
 
 /// The expiry time that marks a topic which the cluster metadata no longer lists for an undelete.
 pub(super) const UNWANTED: Timestamp = Timestamp(i64::MIN);
 
 /// The deleted topics whose logs a log directory keeps.
-#[derive(Debug, Default)]
-pub(super) struct KeptLogs {
-    /// The lock on the state, which is also held while the files of the topics change.
-    pub state: Mutex<KeptLogsState>,
-    pub bytes: AtomicU64,
-    /// The lock that is held while a kept log is opened, because its recovery changes files.
-    pub opening: Mutex<()>,
-}
-
 #[derive(Debug, Default)]
 pub(super) struct KeptLogsState {
     pub topics: BTreeMap<Uuid, KeptTopicEntry>,
@@ -36,15 +23,6 @@ pub(super) struct KeptTopicEntry {
     pub since: Timestamp,
     pub until: Timestamp,
     pub bytes: u64,
-}
-
-impl KeptLogs {
-    pub fn add(&self, state: &mut KeptLogsState, topic: &KeptTopic) {
-        let entry = KeptTopicEntry { since: topic.since, until: topic.until, bytes: topic.bytes() };
-        let replaced = state.topics.insert(topic.id, entry);
-        self.bytes.fetch_add(entry.bytes, Ordering::Relaxed);
-        self.bytes.fetch_sub(replaced.map_or(0, |replaced| replaced.bytes), Ordering::Relaxed);
-    }
 }
 
 impl KeptLogsState {

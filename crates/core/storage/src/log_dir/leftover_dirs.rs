@@ -8,7 +8,6 @@
 //!
 //! The names are Kafka's.
 
-use crate::log_dir::Listing;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -16,8 +15,10 @@ use deletion::{DirKind, Reason, delete_dir, delete_file};
 use host::DirEntry;
 use record::{LeaderEpoch, Uuid};
 
+use super::LogDir;
 use super::kept_topic_file;
 use super::leftover_names::{self, LeftoverPartitionDirKind};
+use super::root::LogDirRoot;
 use crate::files;
 use crate::leader_epochs::LeaderEpochs;
 
@@ -70,12 +71,12 @@ impl LeftoverPartitionDir {
     }
 }
 
-impl Listing<'_> {
+impl LogDirRoot {
     /// Returns the names of all logs in the log directory, and the directories beside them that are no logs any more or
     /// not yet.
-    pub fn contents(self) -> io::Result<LogDirContents> {
+    pub fn contents(&self) -> io::Result<LogDirContents> {
         let mut contents = LogDirContents::default();
-        for entry in self.0.disk.read_dir(&self.0.path)? {
+        for entry in self.disk().read_dir(self.path())? {
             if !DirKind::Data.has(&entry) {
                 contents.unknown.extend(Some(entry.name).filter(|name| name != LOST_AND_FOUND));
             } else if !entry.is_dir {
@@ -91,25 +92,25 @@ impl Listing<'_> {
     }
 
     /// Returns the names of all logs in the log directory: the directories called `<topic>-<partition>`.
-    pub fn logs(self) -> io::Result<Vec<String>> {
+    pub fn logs(&self) -> io::Result<Vec<String>> {
         Ok(self.contents()?.logs)
     }
 
     /// Returns whether the directory `name` exists and has any file of a log. Its name alone proves nothing.
-    pub fn holds_log(self, name: &str) -> io::Result<bool> {
+    pub fn holds_log(&self, name: &str) -> io::Result<bool> {
         let kind = DirKind::of_log(name);
         Ok(self.entries_of(name)?.iter().any(|entry| kind.has(entry) && (!entry.is_dir || kind == DirKind::Staged)))
     }
 
     /// Returns whether the directory `name` has entries, and no file of a log among them: it is somebody else's.
-    pub fn holds_only_unknown(self, name: &str) -> io::Result<bool> {
+    pub fn holds_only_unknown(&self, name: &str) -> io::Result<bool> {
         Ok(!self.entries_of(name)?.is_empty() && !self.holds_log(name)?)
     }
 
     /// Returns whether the directory `name` holds just what a crash leaves of the creation of a log: files for its
     /// topic id, and no segment. An empty directory may be anybody's, so it counts only if `may_be_empty`.
-    pub fn is_unfinished_log(self, name: &str, may_be_empty: bool) -> io::Result<bool> {
-        let entries = self.0.disk.read_dir(&self.0.path.join(name))?;
+    pub fn is_unfinished_log(&self, name: &str, may_be_empty: bool) -> io::Result<bool> {
+        let entries = self.disk().read_dir(&self.path().join(name))?;
         if entries.is_empty() {
             return Ok(may_be_empty);
         }
@@ -119,69 +120,99 @@ impl Listing<'_> {
     }
 
     /// Returns the entries of the directory `name`; none if it is missing.
-    pub(super) fn entries_of(self, name: &str) -> io::Result<Vec<DirEntry>> {
-        match self.0.disk.read_dir(&self.0.path.join(name)) {
+    pub(super) fn entries_of(&self, name: &str) -> io::Result<Vec<DirEntry>> {
+        match self.disk().read_dir(&self.path().join(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
             entries => Ok(entries?.into_iter().filter(|entry| entry.name != LOST_AND_FOUND).collect()),
         }
     }
 
     /// Removes the directory `path` of a deleted log, an unfinished copy or a staged log with [`delete_dir`].
-    pub fn delete_dir(self, path: &Path, reason: &Reason) -> io::Result<()> {
+    pub fn delete_dir(&self, path: &Path, reason: &Reason) -> io::Result<()> {
         let kind = DirKind::of_log(&path.file_name().unwrap_or_default().to_string_lossy());
-        delete_dir(&self.0.disk, kind, path, reason)
+        delete_dir(self.disk(), kind, path, reason)
     }
 
     /// Returns the names of all logs in the log directory, and fails the directory after an I/O error. For callers that
     /// must not miss a log.
-    pub fn all_logs(self) -> io::Result<Vec<String>> {
-        self.0.watch_sync(self.logs())
+    pub fn all_logs(&self) -> io::Result<Vec<String>> {
+        self.watch_sync(self.logs())
     }
 
-    /// Returns the paths of deleted logs that still exist. The caller removes them with [`Listing::delete_dir`].
-    pub fn deleted_logs(self) -> io::Result<Vec<PathBuf>> {
+    /// Returns the paths of deleted logs that still exist. The caller removes them with [`LogDirRoot::delete_dir`].
+    pub fn deleted_logs(&self) -> io::Result<Vec<PathBuf>> {
         let leftovers = self.contents()?.leftovers.into_iter();
         let deleted = leftovers.filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Deleted);
-        Ok(deleted.map(|leftover| self.0.path.join(leftover.name)).collect())
+        Ok(deleted.map(|leftover| self.path().join(leftover.name)).collect())
     }
 
     /// Returns the topic id of the log that the directory `leftover` once was or should become, from its
     /// `partition.metadata` or else from its name.
-    pub fn leftover_topic_id(self, leftover: &LeftoverPartitionDir) -> io::Result<Option<Uuid>> {
-        Ok(self.0.topic_id(&leftover.name)?.or_else(|| leftover_names::id_in(&leftover.name)))
+    pub fn leftover_topic_id(&self, leftover: &LeftoverPartitionDir) -> io::Result<Option<Uuid>> {
+        Ok(self.topic_id(&leftover.name)?.or_else(|| leftover_names::id_in(&leftover.name)))
     }
 
+    /// Returns the latest leader epoch in the checkpoint of the log `name`, which is not open; -1 if there is none.
+    pub fn stored_epoch(&self, name: &str) -> io::Result<LeaderEpoch> {
+        Ok(LeaderEpochs::load(self.disk(), &self.path().join(name))?
+            .map_or(LeaderEpoch::NONE, |epochs| epochs.latest()))
+    }
+
+    /// Returns the size of all files in the directory `name` of a log or a leftover, in bytes.
+    pub fn bytes_in(&self, name: &str) -> io::Result<u64> {
+        let path = self.path().join(name);
+        let files = self.disk().read_dir(&path)?.into_iter().filter(|entry| !entry.is_dir);
+        files.map(|file| self.disk().metadata_len(&path.join(file.name))).sum()
+    }
+
+    /// Returns a path that no directory has, for the log `log` of the topic `id` as a leftover of this `kind`.
+    pub(crate) fn free_name(&self, log: &str, id: Uuid, kind: LeftoverPartitionDirKind) -> io::Result<PathBuf> {
+        for attempt in 0.. {
+            let path = self.path().join(leftover_names::leftover(log, id, attempt, kind));
+            if !self.disk().exists(&path)? {
+                return Ok(path);
+            }
+        }
+        unreachable!("a directory holds fewer than 2^64 names")
+    }
+}
+
+impl LogDir {
     /// Renames the directory of the log `name`, durably, so that it counts as a deleted log, and returns its new path.
     /// The log must not be open.
-    pub fn set_aside(self, name: &str) -> io::Result<PathBuf> {
+    pub fn set_aside(&self, name: &str) -> io::Result<PathBuf> {
         let mut deleted = self.set_all_aside(&[name], LeftoverPartitionDirKind::Deleted)?;
-        Ok(self.0.path.join(deleted.remove(0).name))
+        Ok(self.path().join(deleted.remove(0).name))
     }
 
     /// Renames the directories of `logs`, durably, so that they are no longer logs but what `kind` says, such as
     /// deleted logs or strays. The logs must not be open.
-    pub fn set_all_aside(self, logs: &[&str], kind: LeftoverPartitionDirKind) -> io::Result<Vec<LeftoverPartitionDir>> {
+    pub fn set_all_aside(
+        &self,
+        logs: &[&str],
+        kind: LeftoverPartitionDirKind,
+    ) -> io::Result<Vec<LeftoverPartitionDir>> {
         if logs.is_empty() {
             return Ok(Vec::new());
         }
-        self.0.check().map_err(io::Error::other)?;
+        self.check().map_err(io::Error::other)?;
         // The checkpoints come first, so that a later log of this name never gets the offsets of this one.
-        self.0.checkpoints().forget_deleted(logs.iter().copied())?;
+        self.forget_deleted(logs.iter().copied())?;
         let renamed = logs.iter().map(|log| self.rename_leftover(log, log, kind)).collect::<io::Result<_>>()?;
-        self.0.watch_sync(self.0.disk.sync_dir(&self.0.path))?;
+        self.watch_sync(self.disk().sync_dir(self.path()))?;
         Ok(renamed)
     }
 
     /// Renames the directory of the log `log`, so that it counts as a deleted log, and returns the new path. The new
     /// name is durable after a sync of the log directory.
-    pub(crate) fn rename_deleted(self, log: &str) -> io::Result<PathBuf> {
-        Ok(self.0.path.join(self.rename_leftover(log, log, LeftoverPartitionDirKind::Deleted)?.name))
+    pub(crate) fn rename_deleted(&self, log: &str) -> io::Result<PathBuf> {
+        Ok(self.path().join(self.rename_leftover(log, log, LeftoverPartitionDirKind::Deleted)?.name))
     }
 
     /// Renames a directory that is no log, so that it is of another kind, such as a deleted log instead of a stray. The
     /// new name is durable after the next sync of the log directory.
     pub fn change_kind(
-        self,
+        &self,
         leftover: &LeftoverPartitionDir,
         kind: LeftoverPartitionDirKind,
     ) -> io::Result<LeftoverPartitionDir> {
@@ -189,17 +220,17 @@ impl Listing<'_> {
     }
 
     fn rename_leftover(
-        self,
+        &self,
         from: &str,
         log: &str,
         kind: LeftoverPartitionDirKind,
     ) -> io::Result<LeftoverPartitionDir> {
-        let id = self.0.topic_id(from)?.or_else(|| leftover_names::id_in(from)).unwrap_or_default();
-        let path = self.free_name(log, id, kind)?;
-        self.0.watch(self.0.disk.rename(&self.0.path.join(from), &path))?;
-        self.0.closed.forget(from);
+        let id = self.topic_id(from)?.or_else(|| leftover_names::id_in(from)).unwrap_or_default();
+        let path = self.root().free_name(log, id, kind)?;
+        self.watch(self.disk().rename(&self.path().join(from), &path))?;
+        self.session().forget_closed_log(from);
         // The log is gone, so it no longer stands in the way of a clean shutdown.
-        self.0.session().note_opened(log, true);
+        self.session().note_opened(log, true);
         let name = path.file_name().expect("the path ends with a name").to_string_lossy().into_owned();
         Ok(LeftoverPartitionDir { kind, name })
     }
@@ -207,43 +238,19 @@ impl Listing<'_> {
     /// Makes a directory that is no log any more, such as a stray, the log `name` again, by renaming it durably.
     /// Removes its topic id, so that the next start or [`LogDir::create_logs`] verifies all of the log, whatever its
     /// last process knew.
-    pub fn restore(self, leftover: &LeftoverPartitionDir, name: &str) -> io::Result<()> {
-        self.0.check().map_err(io::Error::other)?;
+    pub fn restore_leftover(&self, leftover: &LeftoverPartitionDir, name: &str) -> io::Result<()> {
+        self.check().map_err(io::Error::other)?;
         // Before the rename, so that no start judges the log by the offsets of another one of its name.
-        self.0.checkpoints().forget([name])?;
-        self.0.checkpoints().note_unknown_start(name)?;
-        self.0.checkpoints().store(&self.0.log_start_offsets)?;
+        self.forget_logs([name])?;
+        self.checkpoints().note_unknown_start(name)?;
+        self.checkpoints().store_log_start_offsets()?;
 
-        let log = self.0.path.join(name);
-        self.0.watch(self.0.disk.rename(&self.0.path.join(&leftover.name), &log))?;
+        let log = self.path().join(name);
+        self.watch(self.disk().rename(&self.path().join(&leftover.name), &log))?;
         for file in [files::PARTITION_METADATA, files::PARTITION_METADATA_COPY] {
-            self.0.watch(delete_file(&self.0.disk, DirKind::Log, &log.join(file), &Reason::Outdated))?;
+            self.watch(delete_file(self.disk(), DirKind::Log, &log.join(file), &Reason::Outdated))?;
         }
-        self.0.watch_sync(self.0.disk.sync_dir(&log))?;
-        self.0.watch_sync(self.0.disk.sync_dir(&self.0.path))
-    }
-
-    /// Returns the latest leader epoch in the checkpoint of the log `name`, which is not open; -1 if there is none.
-    pub fn stored_epoch(self, name: &str) -> io::Result<LeaderEpoch> {
-        Ok(LeaderEpochs::load(&self.0.disk, &self.0.path.join(name))?
-            .map_or(LeaderEpoch::NONE, |epochs| epochs.latest()))
-    }
-
-    /// Returns the size of all files in the directory `name` of a log or a leftover, in bytes.
-    pub fn bytes_in(self, name: &str) -> io::Result<u64> {
-        let path = self.0.path.join(name);
-        let files = self.0.disk.read_dir(&path)?.into_iter().filter(|entry| !entry.is_dir);
-        files.map(|file| self.0.disk.metadata_len(&path.join(file.name))).sum()
-    }
-
-    /// Returns a path that no directory has, for the log `log` of the topic `id` as a leftover of this `kind`.
-    pub(crate) fn free_name(self, log: &str, id: Uuid, kind: LeftoverPartitionDirKind) -> io::Result<PathBuf> {
-        for attempt in 0.. {
-            let path = self.0.path.join(leftover_names::leftover(log, id, attempt, kind));
-            if !self.0.disk.exists(&path)? {
-                return Ok(path);
-            }
-        }
-        unreachable!("a directory holds fewer than 2^64 names")
+        self.watch_sync(self.disk().sync_dir(&log))?;
+        self.watch_sync(self.disk().sync_dir(self.path()))
     }
 }

@@ -2,6 +2,7 @@ use host::SimDisk;
 use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use record::Offset;
 
+use super::offset_checkpoints::{HIGH_WATERMARKS, LOG_START_OFFSETS, LOG_START_OFFSETS_COPY, RECOVERY_POINTS};
 use super::*;
 
 fn dir() -> LogDir {
@@ -24,7 +25,7 @@ fn recovery_points_have_kafkas_format_and_are_removed_on_disk() {
     assert_eq!(dir.disk().read(&path).unwrap(), b"0\n2\na-b 0 12\nc 11 5\n");
     let again = || LogDir::new(dir.disk().clone(), dir.path().to_owned());
     assert_eq!(again().checkpoints().recovery_point("a-b-0").unwrap(), Some(Offset(12)));
-    again().checkpoints().forget(["a-b-0"]).unwrap();
+    again().forget_logs(["a-b-0"]).unwrap();
     assert_eq!(
         again().checkpoints().recovery_point("a-b-0").unwrap(),
         Some(Offset(0)),
@@ -57,8 +58,8 @@ fn a_failed_directory_is_not_marked_clean() {
     let dir = dir();
     let failed: io::Result<()> = Err(io::ErrorKind::Other.into());
     dir.watch(failed).unwrap_err();
-    assert!(dir.failed() && dir.session().mark_clean_shutdown().is_err());
-    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Unknown);
+    assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Unknown);
 }
 
 #[test]
@@ -80,10 +81,10 @@ fn a_log_that_is_deleted_twice_has_two_directories() {
     for _ in 0..3 {
         dir.disk().create_dir_all(&dir.path().join("t-0")).unwrap();
         dir.write_topic_id("t-0", Uuid([5; 16])).unwrap();
-        paths.push(dir.listing().set_aside("t-0").unwrap());
+        paths.push(dir.set_aside("t-0").unwrap());
     }
     paths.sort_unstable();
-    assert_eq!(dir.listing().deleted_logs().unwrap(), paths, "all have names of deleted logs");
+    assert_eq!(dir.root().deleted_logs().unwrap(), paths, "all have names of deleted logs");
     paths.dedup();
     assert_eq!(paths.len(), 3);
 }
@@ -106,7 +107,7 @@ fn only_changed_checkpoints_are_written() {
     dir.checkpoints().note_high_watermark("t-0", Offset(10)).unwrap();
     dir.checkpoints().write_checkpoints().unwrap();
     assert!(dir.disk().exists(&dir.path().join(HIGH_WATERMARKS)).unwrap());
-    dir.checkpoints().forget(["t-0"]).unwrap();
+    dir.forget_logs(["t-0"]).unwrap();
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
     assert_eq!(again.checkpoints().high_watermark("t-0").unwrap(), None);
     assert_eq!(again.checkpoints().log_start_offset("t-0").unwrap(), Offset(0));
@@ -121,13 +122,13 @@ fn forgetting_writes_a_checkpoint_only_while_a_removal_is_not_on_disk() {
     dir.checkpoints().note_high_watermark("t-0", Offset(9)).unwrap();
     dir.checkpoints().write_checkpoints().unwrap();
     dir.checkpoints().note_high_watermark("t-0", Offset(10)).unwrap();
-    dir.checkpoints().forget(["new-0"]).unwrap();
+    dir.forget_logs(["new-0"]).unwrap();
     assert_eq!(stored(), b"0\n1\nt 0 9\n");
 
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
-    dir.checkpoints().forget_deleted(["t-0"]).unwrap();
+    dir.forget_deleted(["t-0"]).unwrap();
     assert_eq!(stored(), b"0\n1\nt 0 9\n");
-    dir.checkpoints().forget(["t-0"]).unwrap();
+    dir.forget_logs(["t-0"]).unwrap();
     assert_eq!(stored(), b"0\n0\n");
 }
 
@@ -185,36 +186,32 @@ fn the_kind_of_the_last_stop_is_recognised() {
     disk.sync_dir(Path::new("/")).unwrap();
     let dir = |sim: SimDisk| LogDir::new(Disk::sim(sim), PathBuf::from("/data"));
     assert_eq!(
-        dir(sim.clone()).session().begin_session().unwrap(),
+        dir(sim.clone()).begin_session().unwrap(),
         LastShutdown::Unknown,
         "no process has used the directory before"
     );
-    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::Unknown, "recovery is not complete");
-    dir(sim.clone()).session().recovery_is_complete().unwrap();
-    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::ProcessCrash);
-    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::ProcessCrash, "killed again at once");
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Unknown, "recovery is not complete");
+    dir(sim.clone()).recovery_is_complete().unwrap();
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::ProcessCrash);
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::ProcessCrash, "killed again at once");
     for subset in sim.subsets(8) {
         let cut = sim.power_failure(subset);
-        assert_eq!(dir(cut.clone()).session().begin_session().unwrap(), LastShutdown::PowerFailure);
+        assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::PowerFailure);
         assert_eq!(
-            dir(cut.clone()).session().begin_session().unwrap(),
+            dir(cut.clone()).begin_session().unwrap(),
             LastShutdown::PowerFailure,
             "killed during the recovery after the cut"
         );
     }
-    dir(sim.clone()).session().mark_clean_shutdown().unwrap();
+    dir(sim.clone()).mark_clean_shutdown().unwrap();
     let cut = sim.power_failure(host::sim::PowerLossOutcome::None);
-    assert_eq!(
-        dir(cut.clone()).session().begin_session().unwrap(),
-        LastShutdown::Clean,
-        "a clean shutdown survives a cut"
-    );
-    assert_eq!(dir(cut).session().begin_session().unwrap(), LastShutdown::ProcessCrash, "everything was durable");
-    assert_eq!(dir(sim.clone()).session().begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::Clean, "a clean shutdown survives a cut");
+    assert_eq!(dir(cut).begin_session().unwrap(), LastShutdown::ProcessCrash, "everything was durable");
+    assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Clean);
     let failing = dir(sim.clone());
     let _ = failing.watch_sync::<()>(Err(io::ErrorKind::Other.into()));
     assert_eq!(
-        dir(sim).session().begin_session().unwrap(),
+        dir(sim).begin_session().unwrap(),
         LastShutdown::Unknown,
         "the cache is not trusted after a failed sync"
     );
@@ -226,10 +223,10 @@ fn the_kind_of_the_last_stop_is_recognised() {
 fn the_metadata_log_is_no_log_that_has_to_be_opened() {
     let dir = std::sync::Arc::new(dir());
     dir.disk().create_dir_all(&dir.path().join("__cluster_metadata-0")).unwrap();
-    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Unknown);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Unknown);
     assert!(dir.open_logs(&[], LastShutdown::Unknown, 1, &|_| {}).is_empty());
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
-    assert_eq!(again.session().begin_session().unwrap(), LastShutdown::ProcessCrash);
+    assert_eq!(again.begin_session().unwrap(), LastShutdown::ProcessCrash);
 }
 
 #[test]
@@ -245,7 +242,7 @@ fn a_damaged_session_file_is_ignored() {
         ("1\nboot 17\n", LastShutdown::Unknown),
     ] {
         dir.disk().write_atomic(&session, text.as_bytes()).unwrap();
-        assert_eq!(dir.session().begin_session().unwrap(), stop, "{text:?}");
+        assert_eq!(dir.begin_session().unwrap(), stop, "{text:?}");
     }
 }
 
@@ -254,8 +251,8 @@ fn the_session_file_is_written_after_the_recovery_points() {
     let dir = dir();
     assert_eq!(dir.checkpoints().recovery_point("t-0").unwrap(), None, "no checkpoint");
     dir.checkpoints().note_recovery_point("t-1", Offset(3)).unwrap();
-    dir.session().begin_session().unwrap();
-    dir.session().recovery_is_complete().unwrap();
+    dir.begin_session().unwrap();
+    dir.recovery_is_complete().unwrap();
     let again = LogDir::new(dir.disk().clone(), dir.path().to_owned());
     assert_eq!(again.checkpoints().recovery_point("t-1").unwrap(), Some(Offset(3)));
     assert_eq!(again.checkpoints().recovery_point("t-0").unwrap(), Some(Offset(0)));
@@ -293,11 +290,11 @@ fn a_topic_id_that_changed_on_the_disk_is_restored() {
 #[test]
 fn a_directory_that_kafka_has_used_since_is_recognized() {
     let dir = dir();
-    dir.session().begin_session().unwrap();
+    dir.begin_session().unwrap();
     dir.checkpoints().raise_log_start_offset("t-0", Offset(5)).unwrap();
-    dir.session().recovery_is_complete().unwrap();
+    dir.recovery_is_complete().unwrap();
     dir.session().set_broker_epoch(7);
-    dir.session().mark_clean_shutdown().unwrap();
+    dir.mark_clean_shutdown().unwrap();
     let last = |stop, broker_epoch, is_foreign| LastDirUse { stop, broker_epoch, is_foreign, is_copy: false };
     let found = || last_use(dir.disk(), dir.path()).unwrap();
     assert_eq!(found(), last(LastShutdown::Clean, 7, false));
@@ -310,11 +307,11 @@ fn a_directory_that_kafka_has_used_since_is_recognized() {
     dir.disk().write_atomic(&dir.path().join(LOG_START_OFFSETS), b"0\n1\nt 0 8\n").unwrap();
     let again = || LogDir::new(dir.disk().clone(), dir.path().to_owned());
     let (next, killed) = (again(), again());
-    assert_eq!(next.session().begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(next.begin_session().unwrap(), LastShutdown::Clean);
     assert_eq!(next.checkpoints().log_start_offset("t-0").unwrap(), Offset(8), "Kafka's checkpoint counts");
     assert_eq!(next.session().last_broker_epoch(), 9);
     assert_eq!(found(), last(LastShutdown::PowerFailure, -1, true), "killed before all logs were open");
-    assert_eq!(killed.session().begin_session().unwrap(), LastShutdown::PowerFailure);
-    killed.session().recovery_is_complete().unwrap();
+    assert_eq!(killed.begin_session().unwrap(), LastShutdown::PowerFailure);
+    killed.recovery_is_complete().unwrap();
     assert!(!found().is_foreign);
 }

@@ -107,7 +107,7 @@ impl LogSource {
             false => (StagedContent::Partial, self.batch_start(prefix.end)?, Vec::new()),
         };
         self.dir.take_space(SMALL_FILES_BYTES)?;
-        let mut log = self.dir.arrivals().begin_staged(target.topic_id, target.index, now)?;
+        let mut log = self.dir.staged_logs().begin_staged(target.topic_id, target.index, now)?;
         (log.end, log.high_watermark) = match content {
             StagedContent::Complete => (cut + prefix.transactions.len() as i64, Offset(i64::MAX)),
             StagedContent::Partial => (cut, self.high_watermark),
@@ -120,7 +120,7 @@ impl LogSource {
         // If the removal fails too, the next start tries again.
         staging
             .run(&markers, content)
-            .inspect_err(|_| _ = self.dir.listing().delete_dir(&holder, &deletion::Reason::Unfinished))?;
+            .inspect_err(|_| _ = self.dir.root().delete_dir(&holder, &deletion::Reason::Unfinished))?;
         Ok(content)
     }
 }
@@ -147,7 +147,7 @@ impl LogStaging<'_> {
         if source.kept.is_none() && log.segments.iter().any(|segment| segment.is_damaged()) {
             return Err(StageError::Damaged);
         }
-        Ok(dir.arrivals().finish_staged(self.log)?)
+        Ok(dir.staged_logs().finish_staged(self.log)?)
     }
 
     /// Links the sealed segments of the source, copies its small files, and sets the log start offset of the new log.

@@ -34,17 +34,17 @@ fn written(dir: &std::sync::Arc<LogDir>) -> Vec<Log> {
 fn the_mark_of_a_clean_shutdown_implies_that_all_records_are_durable() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
-    dir.session().begin_session().unwrap();
+    dir.begin_session().unwrap();
     let logs = written(&dir);
     sim.forget_history();
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
-    dir.session().mark_clean_shutdown().unwrap();
+    dir.mark_clean_shutdown().unwrap();
     let mut marked = 0;
     for crashed in sim.crash_points() {
         for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(3)] {
             let cut = crashed.power_failure(subset);
             let dir = log_dir(&cut);
-            if dir.session().begin_session().unwrap() != LastShutdown::Clean {
+            if dir.begin_session().unwrap() != LastShutdown::Clean {
                 continue;
             }
             marked += 1;
@@ -100,7 +100,7 @@ fn logs_whose_sync_fails_are_not_closed() {
     let logs = written(&dir);
     sim.inject(DiskFault::next(DiskOperationKind::SyncFilesystem, InjectedDiskFailure::Io));
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_err));
-    assert!(dir.failed() && dir.session().mark_clean_shutdown().is_err());
+    assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
 }
 
 #[test]
@@ -117,12 +117,12 @@ fn a_power_failure_while_many_logs_are_deleted_leaves_each_under_one_of_its_name
     for crashed in sim.crash_points() {
         for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(5)] {
             let cut = log_dir(&crashed.power_failure(subset));
-            assert_eq!(cut.listing().logs().unwrap().len() + cut.listing().deleted_logs().unwrap().len(), LOGS);
+            assert_eq!(cut.root().logs().unwrap().len() + cut.root().deleted_logs().unwrap().len(), LOGS);
         }
     }
     let cut = sim.power_failure(PowerLossOutcome::None);
     assert_eq!(
-        (log_dir(&cut).listing().logs().unwrap().len(), log_dir(&cut).listing().deleted_logs().unwrap().len()),
+        (log_dir(&cut).root().logs().unwrap().len(), log_dir(&cut).root().deleted_logs().unwrap().len()),
         (0, LOGS)
     );
     assert!(deleted.iter().flatten().all(|path| Disk::sim(cut.clone()).exists(path).unwrap()));
@@ -132,13 +132,13 @@ fn a_power_failure_while_many_logs_are_deleted_leaves_each_under_one_of_its_name
 /// Returns a log directory as the next process finds it, after a clean shutdown of logs that have a producer each.
 fn closed(sim: &SimDisk) -> std::sync::Arc<LogDir> {
     let dir = log_dir(sim);
-    dir.session().begin_session().unwrap();
+    dir.begin_session().unwrap();
     let mut logs: Vec<Log> = dir.create_logs(wanted(), 2).into_iter().map(Result::unwrap).collect();
     logs.iter_mut().for_each(|log| _ = append(log, &producers_batches()));
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
-    dir.session().mark_clean_shutdown().unwrap();
+    dir.mark_clean_shutdown().unwrap();
     let dir = log_dir(sim);
-    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
     dir
 }
 
@@ -180,9 +180,9 @@ fn after_a_clean_shutdown_opening_a_log_reads_none_of_its_files() {
             append(log, &[sequenced(9, 0, round + 2, 1)]);
         }
         assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
-        dir.session().mark_clean_shutdown().unwrap();
+        dir.mark_clean_shutdown().unwrap();
         dir = log_dir(&sim);
-        assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Clean);
+        assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
         dir.checkpoints().log_start_offset("none-0").unwrap();
         dir.checkpoints().recovery_point("none-0").unwrap();
     }

@@ -40,9 +40,9 @@ impl Story {
     fn on(sim: SimDisk, background: Pool, names: &[&str]) -> Story {
         let dir = Arc::into_inner(log_dir(&sim)).unwrap();
         let dir = Arc::new(dir.with_journal_file_bytes(1200).with_background(background));
-        dir.session().begin_session().unwrap();
+        dir.begin_session().unwrap();
         let logs = names.iter().map(|name| Log::create(&dir, name, TOPIC_ID, config()).unwrap()).collect();
-        dir.session().recovery_is_complete().unwrap();
+        dir.recovery_is_complete().unwrap();
         let mut story = Story { sim, dir, logs, steps: Vec::new(), values: 0 };
         story.step(|_| {});
         story
@@ -114,13 +114,13 @@ fn contents(logs: &[Log]) -> Contents {
 
 fn recovered(sim: &SimDisk) -> Result<Contents, String> {
     let dir = log_dir(sim);
-    let stop = dir.session().begin_session().map_err(|error| error.to_string())?;
+    let stop = dir.begin_session().map_err(|error| error.to_string())?;
     assert!(!has_journal(sim));
     let open = |name: String| {
         let log = Log::open(&dir, &name, config(), stop).map_err(|error| error.to_string())?;
         Ok((name, read_all(&log.reader()).map_err(|error| error.to_string())?))
     };
-    dir.listing().logs().unwrap().into_iter().map(open).collect()
+    dir.root().logs().unwrap().into_iter().map(open).collect()
 }
 
 fn has_journal(sim: &SimDisk) -> bool {
@@ -276,7 +276,7 @@ fn one_sync_covers_many_logs_and_a_graceful_stop_leaves_nothing_to_replay() {
         assert_eq!(story.syncs() - syncs, if count == 2 { 2 } else { 4 });
         let written = contents(&story.logs);
         assert!(story.dir.close_logs(std::mem::take(&mut story.logs), 1).iter().all(Result::is_ok));
-        story.dir.session().mark_clean_shutdown().unwrap();
+        story.dir.mark_clean_shutdown().unwrap();
         let cut = story.sim.power_failure(PowerLossOutcome::None);
         assert!(!has_journal(&cut));
         assert_eq!(log_dir(&cut).session().last_use().unwrap().stop, LastShutdown::Clean);

@@ -35,8 +35,8 @@ pub(super) fn stage(source: &LogSource, prefix: &LogPrefix) -> Result<StagedCont
 
 /// Gives the staged log its name, if there is one.
 fn place(dir: &LogDir) {
-    let staged = dir.arrivals().take_staged(|_| true);
-    dir.arrivals().place_staged(staged.iter().map(|log| (log.clone(), FORK.to_owned())).collect()).unwrap();
+    let staged = dir.staged_logs().take_staged(|_| true);
+    dir.place_staged(staged.iter().map(|log| (log.clone(), FORK.to_owned())).collect()).unwrap();
     staged.iter().for_each(|log| dir.disk().remove_dir_all(&log.holder).unwrap());
 }
 
@@ -187,7 +187,7 @@ fn a_replica_leaves_out_the_records_that_another_one_has_deleted() {
 fn a_refused_fork_leaves_nothing() {
     let sim = SimDisk::new();
     let mut log = filled(&sim, 12);
-    let (source, before) = (log.source(Offset(24)), log.dir().listing().contents().unwrap());
+    let (source, before) = (log.source(Offset(24)), log.dir().root().contents().unwrap());
     let within_batch = LogPrefix { start: Offset(0), end: Offset(7), last_epoch: EPOCH, transactions: Vec::new() };
     assert!(matches!(stage(&source, &within_batch), Err(StageError::Mismatch)));
     let prefix = source.prefix(Offset(8)).unwrap();
@@ -195,8 +195,8 @@ fn a_refused_fork_leaves_nothing() {
     assert!(matches!(stage(&source, &prefix), Err(StageError::Io(_))));
     log.truncate_to(Offset(20)).unwrap();
     assert!(matches!(stage(&source, &prefix), Err(StageError::Changed)));
-    assert_eq!(log.dir().listing().contents().unwrap(), before);
-    assert!(!log.dir().failed() && log.dir().arrivals().take_staged(|_| true).is_empty());
+    assert_eq!(log.dir().root().contents().unwrap(), before);
+    assert!(!log.dir().failed() && log.dir().staged_logs().take_staged(|_| true).is_empty());
 }
 
 #[test]
@@ -287,8 +287,8 @@ fn a_crash_at_any_operation_leaves_the_whole_fork_or_none() {
         let staged_at = sim.op_count();
         place(log.dir());
         at_each_crash(&sim, |dir, ops, stop| {
-            for leftover in dir.listing().contents().unwrap().leftovers {
-                dir.arrivals().resume_staged(&leftover, Duration::ZERO).unwrap();
+            for leftover in dir.root().contents().unwrap().leftovers {
+                dir.staged_logs().resume_staged(&leftover, Duration::ZERO).unwrap();
             }
             place(dir);
             // The source has synced nothing, so it may lose its end and be cut.

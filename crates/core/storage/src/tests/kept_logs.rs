@@ -17,12 +17,12 @@ const UNTIL: Timestamp = Timestamp(NOW.0 + 1000);
 fn keep(mut log: Log, id: Uuid, since: i64) {
     let (dir, end) = (Arc::clone(log.dir()), log.reader().end().offset);
     let logs = vec![log.describe_to_keep(id, end).unwrap()];
-    dir.deleted_topics().keep(vec![KeptTopic { id, since: Timestamp(since), until: UNTIL, logs }]).unwrap();
+    dir.kept_logs().keep(vec![KeptTopic { id, since: Timestamp(since), until: UNTIL, logs }]).unwrap();
     log.mark_deleted().unwrap();
 }
 
 fn resume(dir: &LogDir) {
-    dir.deleted_topics().resume_keeping(&dir.listing().contents().unwrap().kept, |_| true).unwrap();
+    dir.kept_logs().resume_keeping(&dir.root().contents().unwrap().kept, |_| true).unwrap();
 }
 
 fn open_kept(dir: &Arc<LogDir>, id: Uuid) -> Option<LogSource> {
@@ -36,17 +36,17 @@ fn a_kept_log_is_not_open_survives_a_restart_and_comes_back_without_deleted_reco
     log.advance_start(Offset(4)).unwrap();
     let (dir, wanted, bytes) = (Arc::clone(log.dir()), read_all(&log.reader()).unwrap(), log.reader().size_bytes());
     keep(log, TOPIC_ID, 0);
-    assert_eq!((dir.open_files_count(), dir.deleted_topics().kept_bytes()), (0, bytes));
+    assert_eq!((dir.open_files_count(), dir.kept_logs().kept_bytes()), (0, bytes));
     let dir = log_dir(&sim.fork_after_process_crash());
     resume(&dir);
-    assert_eq!(dir.deleted_topics().kept_bytes(), bytes);
+    assert_eq!(dir.kept_logs().kept_bytes(), bytes);
     let source = open_kept(&dir, TOPIC_ID).unwrap();
     let copy = fork_of(&dir, &source, 24);
-    assert!(dir.deleted_topics().give_up_kept(UNTIL).unwrap().is_empty(), "a log that is being read stays");
+    assert!(dir.kept_logs().give_up_kept(UNTIL).unwrap().is_empty(), "a log that is being read stays");
     drop(source);
-    assert!(dir.deleted_topics().give_up_kept(Timestamp(UNTIL.0 - 1)).unwrap().is_empty());
-    dir.deleted_topics().give_up_kept(UNTIL).unwrap().iter().for_each(|path| dir.disk().remove_dir_all(path).unwrap());
-    assert!(dir.listing().contents().unwrap().leftovers.is_empty() && dir.deleted_topics().kept_bytes() == 0);
+    assert!(dir.kept_logs().give_up_kept(Timestamp(UNTIL.0 - 1)).unwrap().is_empty());
+    dir.kept_logs().give_up_kept(UNTIL).unwrap().iter().for_each(|path| dir.disk().remove_dir_all(path).unwrap());
+    assert!(dir.root().contents().unwrap().leftovers.is_empty() && dir.kept_logs().kept_bytes() == 0);
     assert_eq!(read_all(&copy.reader()).unwrap(), wanted);
 }
 
@@ -62,7 +62,7 @@ fn a_kept_log_reports_records_that_it_has_lost() {
     resume(&dir);
     let whole = open_kept(&dir, TOPIC_ID).unwrap().summary();
     assert!(!whole.has_lost_end && !whole.is_damaged);
-    let path = &dir.listing().deleted_logs().unwrap()[0];
+    let path = &dir.root().deleted_logs().unwrap()[0];
     dir.disk().remove_file(&crate::files::path(path, Offset(10), "log")).unwrap();
     assert!(open_kept(&dir, TOPIC_ID).unwrap().summary().is_damaged);
 }
@@ -74,7 +74,7 @@ fn a_log_that_is_deleted_during_a_compaction_has_lost_nothing() {
     log.seal().unwrap();
     log.flush().unwrap();
     let (dir, logs) = (Arc::clone(log.dir()), vec![log.describe_to_keep(TOPIC_ID, Offset(3)).unwrap()]);
-    dir.deleted_topics().keep(vec![KeptTopic { id: TOPIC_ID, since: NOW, until: UNTIL, logs }]).unwrap();
+    dir.kept_logs().keep(vec![KeptTopic { id: TOPIC_ID, since: NOW, until: UNTIL, logs }]).unwrap();
     // The compaction may be refused.
     let _ = try_compact(&log, NOW, MEMORY);
     log.mark_deleted().unwrap();
@@ -99,12 +99,12 @@ fn the_oldest_kept_logs_go_before_an_append_is_refused() {
         if let Err(error) = try_append(&mut live, &large) {
             break error;
         }
-        states.push(dir.listing().contents().unwrap().kept.iter().map(|id| id.0[0]).collect::<Vec<_>>());
+        states.push(dir.root().contents().unwrap().kept.iter().map(|id| id.0[0]).collect::<Vec<_>>());
     };
     assert!(matches!(refused, AppendError::StorageFull) && states.len() >= 8, "{refused} after {}", states.len());
     states.dedup();
     assert_eq!(states, [vec![1, 2], vec![1], vec![]]);
-    assert!(dir.listing().contents().unwrap().leftovers.is_empty());
+    assert!(dir.root().contents().unwrap().leftovers.is_empty());
 }
 
 #[test]
@@ -115,18 +115,15 @@ fn kept_logs_go_early_when_the_disk_is_short_or_nobody_wants_them() {
         let dir = Arc::clone(log.dir());
         keep(log, TOPIC_ID, 0);
         sim.set_capacity(50 << 20);
-        assert!(dir.deleted_topics().give_up_kept(NOW).unwrap().is_empty());
-        assert_eq!(dir.deleted_topics().kept_partitions(&[TOPIC_ID]).unwrap(), [(TOPIC_ID, PartitionIndex(3))]);
+        assert!(dir.kept_logs().give_up_kept(NOW).unwrap().is_empty());
+        assert_eq!(dir.kept_logs().kept_partitions(&[TOPIC_ID]).unwrap(), [(TOPIC_ID, PartitionIndex(3))]);
         if is_short {
             sim.set_capacity(48 << 20)
         } else {
-            dir.deleted_topics().keep_only(|_| false)
+            dir.kept_logs().keep_only(|_| false)
         }
-        assert!(
-            dir.deleted_topics().kept_partitions(&[TOPIC_ID]).unwrap().is_empty(),
-            "the log is about to be removed"
-        );
-        assert_eq!(dir.deleted_topics().give_up_kept(NOW).unwrap(), dir.listing().deleted_logs().unwrap());
+        assert!(dir.kept_logs().kept_partitions(&[TOPIC_ID]).unwrap().is_empty(), "the log is about to be removed");
+        assert_eq!(dir.kept_logs().give_up_kept(NOW).unwrap(), dir.root().deleted_logs().unwrap());
         assert!(open_kept(&dir, TOPIC_ID).is_none());
     }
 }
@@ -142,14 +139,14 @@ fn a_crash_at_any_operation_leaves_a_kept_log_whole_or_gone() {
     keep(log, TOPIC_ID, 0);
     drop(open_kept(&dir, TOPIC_ID));
     let kept_until = sim.op_count();
-    dir.deleted_topics().give_up_kept(UNTIL).unwrap().iter().for_each(|path| dir.disk().remove_dir_all(path).unwrap());
+    dir.kept_logs().give_up_kept(UNTIL).unwrap().iter().for_each(|path| dir.disk().remove_dir_all(path).unwrap());
     at_each_crash(&sim, |dir, ops, _| {
         resume(dir);
         // A start completes the deletion.
         if dir.has(NAME).unwrap() {
-            let logs = vec![dir.deleted_topics().describe_to_keep(NAME, TOPIC_ID).unwrap()];
-            dir.deleted_topics().keep(vec![KeptTopic { id: TOPIC_ID, since: NOW, until: UNTIL, logs }]).unwrap();
-            dir.listing().set_aside(NAME).unwrap();
+            let logs = vec![dir.describe_to_keep(NAME, TOPIC_ID).unwrap()];
+            dir.kept_logs().keep(vec![KeptTopic { id: TOPIC_ID, since: NOW, until: UNTIL, logs }]).unwrap();
+            dir.set_aside(NAME).unwrap();
         }
         match open_kept(dir, TOPIC_ID) {
             Some(source) => assert_eq!(read_all(source.reader()).unwrap(), wanted, "after {ops}"),

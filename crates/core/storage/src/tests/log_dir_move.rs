@@ -38,7 +38,7 @@ fn from_start(all: &[ExpectedBatch], start: Offset) -> Vec<ExpectedBatch> {
 }
 
 fn futures(dir: &LogDir) -> Vec<LeftoverPartitionDir> {
-    let leftovers = dir.listing().contents().unwrap().leftovers.into_iter();
+    let leftovers = dir.root().contents().unwrap().leftovers.into_iter();
     leftovers.filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Future).collect()
 }
 
@@ -53,7 +53,7 @@ fn a_log_moves_while_it_is_written() {
     let (mut log, mut all) = written(&from);
     let mut future = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
     assert!(future.catch_up(&wanted).unwrap() > Some(0));
-    assert_eq!(to.listing().logs().unwrap(), Vec::<String>::new(), "the copy has no final name yet");
+    assert_eq!(to.root().logs().unwrap(), Vec::<String>::new(), "the copy has no final name yet");
     for round in 1..4 {
         let more = batches(round * 10);
         let base = append(&mut log, &more);
@@ -74,11 +74,11 @@ fn a_log_moves_while_it_is_written() {
     assert_eq!((log.reader().log_start_offset(), log.active_producers().collect::<Vec<_>>()), (start, producers));
     assert_eq!(read_all(&log.reader()).unwrap(), from_start(&all, start));
     assert_eq!(
-        (from.listing().logs().unwrap(), from.listing().deleted_logs().unwrap()),
+        (from.root().logs().unwrap(), from.root().deleted_logs().unwrap()),
         (vec![], vec![replaced.set_aside.unwrap()])
     );
-    assert_eq!((to.listing().logs().unwrap(), futures(&to)), (vec![NAME.to_owned()], vec![]));
-    assert!(!to.arrivals().was_moved_here(NAME).unwrap(), "the other log is gone");
+    assert_eq!((to.root().logs().unwrap(), futures(&to)), (vec![NAME.to_owned()], vec![]));
+    assert!(!to.move_markers().was_moved_here(NAME).unwrap(), "the other log is gone");
     assert_eq!(to.checkpoints().log_start_offset(NAME).unwrap(), start);
 
     let more = batches(200);
@@ -95,10 +95,10 @@ fn a_log_opened_while_a_directory_is_missing_is_marked_once() {
     let dir = log_dir(&sim);
     written(&dir).0.close().unwrap();
     drop(Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap());
-    assert!(!dir.arrivals().was_moved_here(NAME).unwrap(), "no directory is missing");
-    dir.arrivals().claim_logs();
+    assert!(!dir.move_markers().was_moved_here(NAME).unwrap(), "no directory is missing");
+    dir.move_markers().claim_logs();
     let log = Log::open(&dir, NAME, small(), LastShutdown::Unknown).unwrap();
-    assert!(log_dir(&sim.power_failure(PowerLossOutcome::None)).arrivals().was_moved_here(NAME).unwrap());
+    assert!(log_dir(&sim.power_failure(PowerLossOutcome::None)).move_markers().was_moved_here(NAME).unwrap());
     drop(log);
     let creations = sim.call_count(DiskOperationKind::SyncDir);
     drop(Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap());
@@ -110,7 +110,7 @@ fn a_log_that_cannot_be_marked_is_not_opened() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
     written(&dir).0.close().unwrap();
-    dir.arrivals().claim_logs();
+    dir.move_markers().claim_logs();
     sim.inject(DiskFault::next(DiskOperationKind::SyncDir, InjectedDiskFailure::Io));
     assert!(Log::open(&dir, NAME, small(), LastShutdown::Clean).is_err() && dir.failed());
 }
@@ -153,7 +153,8 @@ fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
                 (true, true) => {
                     both += 1;
                     assert!(
-                        to.arrivals().was_moved_here(NAME).unwrap() && !from.arrivals().was_moved_here(NAME).unwrap()
+                        to.move_markers().was_moved_here(NAME).unwrap()
+                            && !from.move_markers().was_moved_here(NAME).unwrap()
                     );
                     to
                 }
@@ -206,8 +207,8 @@ fn a_failed_move_leaves_the_log_in_use_where_it_was() {
                     if to.has(NAME).unwrap() {
                         claimed += 1;
                         assert!(
-                            to.arrivals().was_moved_here(NAME).unwrap()
-                                && from.arrivals().was_moved_here(NAME).unwrap()
+                            to.move_markers().was_moved_here(NAME).unwrap()
+                                && from.move_markers().was_moved_here(NAME).unwrap()
                         );
                     }
                     let more = batches(70);
@@ -253,10 +254,8 @@ fn the_copy_of_an_interrupted_move_does_not_hinder_the_next_one() {
     let mut left = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
     left.catch_up(&wanted).unwrap();
     let futures = futures(&to);
-    futures
-        .iter()
-        .for_each(|future| drop(to.listing().change_kind(future, LeftoverPartitionDirKind::Deleted).unwrap()));
-    let aside = to.listing().deleted_logs().unwrap();
+    futures.iter().for_each(|future| drop(to.change_kind(future, LeftoverPartitionDirKind::Deleted).unwrap()));
+    let aside = to.root().deleted_logs().unwrap();
     assert_eq!(aside.len(), 1);
     let mut next = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
     next.catch_up(&wanted).unwrap();

@@ -27,7 +27,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
             sim.inject(DiskFault::next(DiskOperationKind::Open, failure).after(nth));
             if log.mark_deleted().is_err() {
                 assert!(!dir.failed());
-                dir.listing().set_aside(NAME).unwrap();
+                dir.set_aside(NAME).unwrap();
             }
             // Uses up a planned failure that has not happened yet.
             (0..10).for_each(|_| drop(dir.disk().open(Path::new("/nothing"), OpenMode::Read)));

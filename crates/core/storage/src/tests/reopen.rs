@@ -183,13 +183,13 @@ fn a_deleted_log_is_renamed_and_its_name_is_free() {
     let reader = log.reader();
     let path = log.mark_deleted().unwrap();
     assert_eq!(path.to_str().unwrap(), format!("/data/{NAME}.{}-delete", "07".repeat(16)));
-    assert_eq!(dir.listing().deleted_logs().unwrap(), std::slice::from_ref(&path));
+    assert_eq!(dir.root().deleted_logs().unwrap(), std::slice::from_ref(&path));
     assert_eq!(read_all(&reader).unwrap(), expected(&batches(), 0), "existing readers can continue");
     assert_eq!(dir.topic_id(NAME).unwrap(), None);
     let log = Log::create(&dir, NAME, Uuid([8; 16]), small()).unwrap();
     assert_eq!((log.reader().end().offset, dir.topic_id(NAME).unwrap()), (Offset(0), Some(Uuid([8; 16]))));
     dir.disk().remove_dir_all(&path).unwrap();
-    assert!(dir.listing().deleted_logs().unwrap().is_empty());
+    assert!(dir.root().deleted_logs().unwrap().is_empty());
 }
 
 /// A log has the same end after a power failure, even if the header of a compressed batch claims as many offsets as a

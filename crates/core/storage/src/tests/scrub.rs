@@ -343,7 +343,7 @@ fn has_bytes(disk: &Disk, dir: &Path, wanted: &[u8]) -> bool {
 /// completes it. The damaged bytes are somewhere, because nothing is deleted.
 fn check_after_crash(sim: &SimDisk, batches: &[ExpectedBatch], good: &LogReader, damaged: &[u8]) {
     let dir = log_dir(sim);
-    let stop = dir.session().begin_session().unwrap();
+    let stop = dir.begin_session().unwrap();
     let mut log = Log::open(&dir, NAME, small(), stop).unwrap();
     assert_eq!(log.reader().end().offset.0, batches.last().unwrap().next);
     assert!(has_bytes(dir.disk(), Path::new("/data"), damaged));
@@ -359,8 +359,8 @@ fn no_crash_of_a_repair_loses_a_record_or_the_damaged_bytes() {
     for model in [CrashModel::Posix, CrashModel::Ext4] {
         let sim = SimDisk::with_crash_model(model);
         let dir = log_dir(&sim);
-        dir.session().begin_session().unwrap();
-        dir.session().recovery_is_complete().unwrap();
+        dir.begin_session().unwrap();
+        dir.recovery_is_complete().unwrap();
         let (mut log, batches) = filled(&sim);
         log.dir().checkpoints().write_checkpoints().unwrap();
         let healthy = sim.fork_after_process_crash();
@@ -415,10 +415,10 @@ fn no_failed_call_of_a_repair_loses_a_record() {
 fn the_progress_is_stored() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
-    assert_eq!(dir.checkpoints().scrubbed_until().unwrap(), None);
-    dir.checkpoints().note_scrubbed_until(Timestamp(5)).unwrap();
-    dir.checkpoints().note_scrubbed_until(Timestamp(7)).unwrap();
-    assert_eq!(log_dir(&sim).checkpoints().scrubbed_until().unwrap(), Some(Timestamp(7)));
+    assert_eq!(dir.scrubbed_until().unwrap(), None);
+    dir.note_scrubbed_until(Timestamp(5)).unwrap();
+    dir.note_scrubbed_until(Timestamp(7)).unwrap();
+    assert_eq!(log_dir(&sim).scrubbed_until().unwrap(), Some(Timestamp(7)));
     Disk::sim(sim).write_atomic("/data/.ottla-scrubbed".as_ref(), b"garbage").unwrap();
-    assert_eq!(dir.checkpoints().scrubbed_until().unwrap(), None);
+    assert_eq!(dir.scrubbed_until().unwrap(), None);
 }

@@ -350,7 +350,7 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
         for after in 0..40 {
             let sim = source.power_failure(PowerLossOutcome::Random(after)).fork_after_process_crash();
             let dir = log_dir(&sim);
-            if dir.session().begin_session().is_err() || !dir.listing().logs().unwrap().contains(&NAME.to_owned()) {
+            if dir.begin_session().is_err() || !dir.root().logs().unwrap().contains(&NAME.to_owned()) {
                 continue;
             }
             sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace).after(after).times(u64::MAX));
@@ -359,7 +359,7 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
                 Ok(_) => {}
                 Err(OpenError::Io(error)) => {
                     assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
-                    assert!(dir.session().mark_clean_shutdown().is_err(), "{kind:?} after {after}");
+                    assert!(dir.mark_clean_shutdown().is_err(), "{kind:?} after {after}");
                     assert!(!dir.failed(), "{kind:?} after {after}: a full disk is no failure");
                 }
                 Err(error) => panic!("{error}"),
@@ -392,7 +392,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
     for promises in [CrashModel::Posix, CrashModel::Ext4] {
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
-        dir.session().begin_session().unwrap();
+        dir.begin_session().unwrap();
         let logs = dir.create_logs(wanted_logs(7), 1);
         let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
         let cut = sim.power_failure(PowerLossOutcome::None);
@@ -403,7 +403,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         drop(logs);
         let crashed = sim.fork_after_process_crash();
         let logs = opened_with(&crashed, 7, LastShutdown::ProcessCrash, &flushed());
-        assert_eq!(log_dir(&crashed).session().begin_session().unwrap(), LastShutdown::ProcessCrash, "all are open");
+        assert_eq!(log_dir(&crashed).begin_session().unwrap(), LastShutdown::ProcessCrash, "all are open");
         let after_cut = crashed.power_failure(PowerLossOutcome::None);
         for (log, again) in logs.into_iter().zip(opened(&after_cut, 7, LastShutdown::PowerFailure)) {
             let found = read_all(&log.unwrap().reader()).unwrap();
@@ -419,7 +419,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
         // Every start calls this.
-        dir.session().recovery_is_complete().unwrap();
+        dir.recovery_is_complete().unwrap();
         for log in dir.create_logs(wanted_logs(7), 1) {
             append(&mut log.unwrap(), &batches()[..3]);
         }
@@ -455,7 +455,7 @@ fn the_name_of_an_empty_segment_is_synced_even_if_all_records_are_durable() {
     for config in [small(), flushed()] {
         let sim = SimDisk::with_crash_model(CrashModel::Posix);
         let dir = log_dir(&sim);
-        dir.session().begin_session().unwrap();
+        dir.begin_session().unwrap();
         let mut log = dir.create_logs(wanted_logs(7), 1).remove(0).unwrap();
         append(&mut log, &batches()[..2]);
         log.flush().unwrap();
@@ -492,7 +492,7 @@ fn a_failed_sync_fails_the_directory_and_a_bad_log_only_itself() {
     let wanted: Vec<_> = wanted_logs(6).into_iter().map(|new| (new.name, new.config)).collect();
     let logs = failed.open_logs(&wanted, LastShutdown::PowerFailure, 2, &|_| {});
     assert!(logs.iter().all(|log| matches!(log, Err(OpenError::Failed(_)))) && failed.failed());
-    assert!(failed.session().mark_clean_shutdown().is_err());
+    assert!(failed.mark_clean_shutdown().is_err());
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::finding::DoctorFinding;
 pub fn examine(disk: &Disk, config: &Config) -> Vec<DoctorFinding> {
     let finding = |path: &std::path::PathBuf| {
         // An unreadable directory has a finding from `data_dirs.rs` already.
-        let ids = LogDir::new(disk.clone(), path.clone()).listing().contents().ok()?.kept;
+        let ids = LogDir::new(disk.clone(), path.clone()).root().contents().ok()?.kept;
         let topics: Vec<KeptTopic> = ids.into_iter().filter_map(|id| KeptTopic::read(disk, path, id).ok()?).collect();
         let largest = topics.iter().max_by_key(|topic| topic.bytes())?;
         let (name, _) = largest.logs.first()?.partition()?;
@@ -45,8 +45,8 @@ mod tests {
             disk.create_dir_all(&log).unwrap();
             assert_eq!(examine(&disk, &config).is_empty(), name == "small-0");
             disk.write_atomic(&log.join("00000000000000000000.log"), &vec![0; bytes.into()]).unwrap();
-            let logs = vec![dir.deleted_topics().describe_to_keep(name, id).unwrap()];
-            dir.deleted_topics().keep(vec![KeptTopic { id, since: Timestamp(0), until: Timestamp(1), logs }]).unwrap();
+            let logs = vec![dir.describe_to_keep(name, id).unwrap()];
+            dir.kept_logs().keep(vec![KeptTopic { id, since: Timestamp(0), until: Timestamp(1), logs }]).unwrap();
         }
         let text = &examine(&disk, &config)[0].text;
         assert!(text.contains("keeps 42 bytes") && text.contains("topics: 2, the largest: large"), "{text}");

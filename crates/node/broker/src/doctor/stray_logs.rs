@@ -24,13 +24,13 @@ pub fn examine(disk: &Disk, config: &Config) -> Vec<DoctorFinding> {
 }
 
 fn strays(dir: &LogDir) -> Vec<LeftoverPartitionDir> {
-    let leftovers = dir.listing().contents().map(|contents| contents.leftovers).unwrap_or_default();
+    let leftovers = dir.root().contents().map(|contents| contents.leftovers).unwrap_or_default();
     leftovers.into_iter().filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Stray).collect()
 }
 
 fn finding(dir: &LogDir, stray: &LeftoverPartitionDir) -> DoctorFinding {
     let (log, path, bytes) =
-        (stray.log_name(), dir.path().join(&stray.name), dir.listing().bytes_in(&stray.name).unwrap_or(0));
+        (stray.log_name(), dir.path().join(&stray.name), dir.root().bytes_in(&stray.name).unwrap_or(0));
     let text = format!(
         "the metadata has no replica on this node for the log {log} ({bytes} bytes); the log is kept in {}, and the \
          broker never deletes it",

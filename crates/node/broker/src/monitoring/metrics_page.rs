@@ -199,7 +199,7 @@ const DIRS: [DirValue; 6] = [
     (
         "ottla_log_deleted_topics_bytes",
         "Size of the logs of deleted topics that the log directory keeps for an undelete.",
-        |dir| dir.deleted_topics().kept_bytes(),
+        |dir| dir.kept_logs().kept_bytes(),
     ),
     (
         "ottla_log_dir_slow",

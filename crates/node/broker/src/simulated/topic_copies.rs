@@ -34,24 +34,24 @@ impl SimulatedTopicCopies {
     /// topics that `image` lists as deleted. Removes all other deleted logs.
     pub fn resume(&self, image: &Image, stop: LastShutdown) -> io::Result<()> {
         let (dir, kept) = (self.dir(), KeptTopics::new(image, &self.clock));
-        let (contents, mut deleted) = (dir.listing().contents()?, Vec::new());
+        let (contents, mut deleted) = (dir.root().contents()?, Vec::new());
         for name in &contents.logs {
             deleted.extend(dir.topic_id(name)?.filter(|id| kept.contains(*id)).map(|id| (name.as_str(), id)));
         }
         let others = kept.resume((dir, stop), &contents, &deleted)?;
         let unused = others.into_iter().filter(|other| other.kind == LeftoverPartitionDirKind::Deleted);
-        let unstaged = dir.arrivals().take_staged(|log| image.topic_by_id(log.topic_id).is_none());
+        let unstaged = dir.staged_logs().take_staged(|log| image.topic_by_id(log.topic_id).is_none());
         let paths = unused.map(|other| dir.path().join(other.name)).chain(unstaged.into_iter().map(|log| log.holder));
-        paths.into_iter().try_for_each(|path| dir.listing().delete_dir(&path, &Reason::TopicDeleted))
+        paths.into_iter().try_for_each(|path| dir.root().delete_dir(&path, &Reason::TopicDeleted))
     }
 
     /// Gives the staged logs of the topics in `image` their names, and removes the kept logs that `image` doesn't list.
     pub fn follow(&self, image: &Image) -> io::Result<()> {
         let (dir, kept) = (self.dir(), KeptTopics::new(image, &self.clock));
-        dir.deleted_topics().keep_only(|id| kept.contains(id));
-        let mut unused = dir.deleted_topics().give_up_kept(Timestamp(self.clock.now_ms()))?;
+        dir.kept_logs().keep_only(|id| kept.contains(id));
+        let mut unused = dir.kept_logs().give_up_kept(Timestamp(self.clock.now_ms()))?;
         unused.extend(place_staged_logs(&self.dirs, image, self.broker));
-        unused.iter().try_for_each(|path| dir.listing().delete_dir(path, &Reason::TopicDeleted))
+        unused.iter().try_for_each(|path| dir.root().delete_dir(path, &Reason::TopicDeleted))
     }
 
     /// Deletes `log` of the topic `id`, and keeps it if `image` lists the topic.
@@ -61,7 +61,7 @@ impl SimulatedTopicCopies {
         let described = kept.contains(id).then(|| (id, log.describe_to_keep(id, Offset(0))));
         let paths = kept.keep(self.dir(), described.into_iter().collect());
         let path = log.mark_deleted()?;
-        if paths.contains(&path) { Ok(()) } else { self.dir().listing().delete_dir(&path, &Reason::TopicDeleted) }
+        if paths.contains(&path) { Ok(()) } else { self.dir().root().delete_dir(&path, &Reason::TopicDeleted) }
     }
 
     fn dir(&self) -> &LogDir {

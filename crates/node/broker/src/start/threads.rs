@@ -298,7 +298,7 @@ fn hosting(
     };
     let log_dirs = Arc::new(log_dirs);
     let _ = observed.dirs.set(Arc::clone(&log_dirs));
-    if let Some(note) = log_dirs.working().find_map(|(_, dir)| dir.session().clock_note()) {
+    if let Some(note) = log_dirs.working().find_map(|(_, dir)| dir.clock_note()) {
         observed.metrics.clock.resume(&note);
     }
     let integrity =

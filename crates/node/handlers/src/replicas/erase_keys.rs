@@ -71,7 +71,7 @@ impl Erasure {
         let dirs = &self.node.partitions.log_dirs;
         let mut moving = Vec::new();
         for (_, dir) in dirs.working() {
-            let leftovers = dir.listing().contents().map_err(storage_error)?.leftovers.into_iter();
+            let leftovers = dir.root().contents().map_err(storage_error)?.leftovers.into_iter();
             moving.extend(leftovers.filter(|one| one.kind == LeftoverPartitionDirKind::Future && one.is_of(topic)));
         }
         let mut progress = Progress::default();

@@ -36,7 +36,7 @@ pub(super) fn after_change(dirs: &LogDirs, before: &Image, after: &Image, now_ms
 /// each with the index of its log directory. The metadata no longer says whether they were erased or have expired.
 pub(super) fn at_start(dirs: &LogDirs, known: &KnownTopics<'_>, leftovers: &[(usize, LeftoverPartitionDir)]) {
     let gone = Vec::from_iter(leftovers.iter().filter_map(|(index, leftover)| {
-        let id = dirs.all()[*index].listing().leftover_topic_id(leftover).ok()?.filter(|id| known.is_deleted(*id))?;
+        let id = dirs.all()[*index].root().leftover_topic_id(leftover).ok()?.filter(|id| known.is_deleted(*id))?;
         Some(GoneTopic { id, name: leftover.log_name().rsplit_once('-')?.0, deleted_ms: i64::MIN })
     }));
     let image = known.image();

@@ -48,7 +48,7 @@ impl<'i> KeptTopics<'i> {
             paths.insert(dir.path().join(&log.dir_name));
             topics.entry(id).or_insert_with(|| KeptTopic { id, since, until, logs: Vec::new() }).logs.push(log);
         }
-        let kept = dir.deleted_topics().keep(topics.into_values().collect());
+        let kept = dir.kept_logs().keep(topics.into_values().collect());
         kept.inspect_err(report).map_or_else(|_| HashSet::new(), |()| paths)
     }
 
@@ -62,35 +62,30 @@ impl<'i> KeptTopics<'i> {
         deleted: &[(&str, Uuid)],
     ) -> io::Result<Vec<LeftoverPartitionDir>> {
         let mut revived = contents.kept.iter().filter(|id| self.image.topic_by_id(**id).is_some());
-        if let Err(error) = revived.try_for_each(|id| dir.deleted_topics().keep_revived_starts(*id)) {
+        if let Err(error) = revived.try_for_each(|id| dir.keep_revived_starts(*id)) {
             tracing::warn!(%error, "the starts of kept logs cannot be stored; deleted records may come back");
         }
-        let resumed = dir.deleted_topics().resume_keeping(&contents.kept, |id| self.contains(id))?;
+        let resumed = dir.kept_logs().resume_keeping(&contents.kept, |id| self.contains(id))?;
         let describe = |&(name, id): &(&str, Uuid)| {
             let record = self.record(id)?;
             // The replica counted as in sync only because the controller didn't know of the loss yet. The only replica
             // is the partition, as it would be if the topic still existed.
             let is_doubtful = stop.may_have_lost_writes() && has_other_replica_in_sync(record, name);
-            Some((
-                id,
-                dir.deleted_topics()
-                    .describe_to_keep(name, id)
-                    .map(|log| if is_doubtful { log.doubted() } else { log }),
-            ))
+            Some((id, dir.describe_to_keep(name, id).map(|log| if is_doubtful { log.doubted() } else { log })))
         };
         let kept = self.keep(dir, deleted.iter().filter_map(describe).collect());
         let names: Vec<&str> = deleted.iter().map(|(name, _)| *name).collect();
-        let renamed = dir.listing().set_all_aside(&names, LeftoverPartitionDirKind::Deleted)?;
+        let renamed = dir.set_all_aside(&names, LeftoverPartitionDirKind::Deleted)?;
         for path in &kept {
             // A start removes these files from all logs.
-            for file in dir.deleted_topics().retired_files_in(path)? {
+            for file in dir.retired_files_in(path)? {
                 delete_file(dir.disk(), DirKind::Log, &file, &Reason::Retired)?;
             }
         }
         let mut others = Vec::new();
         for leftover in contents.leftovers.iter().cloned().chain(renamed) {
             let is_kept = resumed.contains(&leftover.name) || kept.contains(&dir.path().join(&leftover.name));
-            if !is_kept && !dir.arrivals().resume_staged(&leftover, self.clock.monotonic())? {
+            if !is_kept && !dir.staged_logs().resume_staged(&leftover, self.clock.monotonic())? {
                 others.push(leftover);
             }
         }

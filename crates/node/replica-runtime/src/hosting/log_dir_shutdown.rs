@@ -21,11 +21,11 @@ impl LogDirShutdown<'_> {
             tracing::error!(%error, "a log could not be closed; the next start recovers it");
             is_clean = false;
         }
-        if let Err(error) = self.dir.session().end_flushes() {
+        if let Err(error) = self.dir.clear_flush_journal() {
             tracing::error!(%error, "the flush journal could not be removed; only this version may start next");
         }
         // The mark comes last, and only if all logs are on disk: with it, the next start skips their recovery.
-        if is_clean && let Err(error) = self.dir.session().mark_clean_shutdown() {
+        if is_clean && let Err(error) = self.dir.mark_clean_shutdown() {
             tracing::error!(
                 %error,
                 "the mark of a clean shutdown could not be written; the next start recovers the logs"

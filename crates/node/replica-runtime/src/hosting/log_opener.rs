@@ -222,7 +222,7 @@ impl LogOpener {
         let topic_ids: Vec<Uuid> = new.iter().map(|log| log.topic_id).collect();
         let created = dir.create_logs(new, self.threads);
         let names = topic_ids.into_iter().zip(&created).filter_map(|(id, log)| Some((id, log.as_ref().ok()?.name())));
-        if let Err(error) = dir.losses().note_new_logs(names) {
+        if let Err(error) = dir.checkpoints().new_logs().note_new_logs(names) {
             tracing::warn!(dir = %dir.path().display(), %error, "the creation of logs could not be noted");
         }
         let verify = |(index, (name, config)): (usize, (String, Arc<LogConfig>))| {

@@ -31,7 +31,7 @@ impl LostDeletions {
     ) -> io::Result<LostDeletions> {
         let mut lost = LostDeletions::default();
         for id in Vec::from_iter(contents.kept.extract_if(.., |id| !known.contains(*id))) {
-            let Some(topic) = dir.deleted_topics().stored_kept_topic(id)? else { continue };
+            let Some(topic) = dir.kept_logs().stored_kept_topic(id)? else { continue };
             let names: HashSet<_> = topic.logs.iter().map(|log| &log.dir_name).collect();
             let logs = contents.leftovers.extract_if(.., |leftover| names.contains(&leftover.name));
             if topic.until.0 <= clock.expiry_ms() && !rollback::is_pending(known.image()) {

@@ -82,7 +82,7 @@ impl MissingLogSearch<'_> {
             LogLocation::NotFound => None,
         };
         if let Some(dir) = place
-            && all[dir].losses().has_segment(name)?
+            && all[dir].has_segment(name)?
         {
             let was_missing = self.dirs.working().any(|(_, dir)| dir.losses().noted_missing(name).is_some());
             let needs_verifying = was_missing && location == LogLocation::Found(dir);
@@ -93,7 +93,7 @@ impl MissingLogSearch<'_> {
         let (dir, note) = (&all[index], |kind| LossNote { log: name.to_owned(), kind, end });
         let path = dir.path().join(name);
         if self.dirs.lost.is_accepted(key) {
-            dir.losses().note_loss(note(LossKind::Accepted), || dir.losses().continue_log_at(name, end))?;
+            dir.losses().note_loss(note(LossKind::Accepted), || dir.continue_log_at(name, end))?;
             tracing::warn!(log = name, %end, "an operator has accepted the loss of a log; its partition continues");
         } else if !trace.is_end_certain || self.dirs.lost.is_rolled_back() || self.dirs.may_hide_logs() {
             if self.dirs.lost.add(key, end) {
@@ -107,7 +107,7 @@ impl MissingLogSearch<'_> {
             }
             return Ok(OnlyReplicaPlan::Wait);
         } else if end > Offset(0) {
-            dir.losses().note_loss(note(LossKind::Replaced), || dir.losses().continue_log_at(name, end))?;
+            dir.losses().note_loss(note(LossKind::Replaced), || dir.continue_log_at(name, end))?;
             tracing::error!(log = name, path = %path.display(), %end,
                 "the log of an only replica is missing, and its records are lost; the partition continues at its end");
         }
@@ -125,14 +125,14 @@ impl MissingLogSearch<'_> {
         let (mut traces, mut has_old_dir) = (Vec::new(), self.dirs.may_hide_logs());
         for (index, dir) in self.dirs.working() {
             let is_end_certain = self.stops[index] == LastShutdown::Clean;
-            match dir.losses().checkpointed_end(name)? {
+            match dir.checkpoints().checkpointed_end(name)? {
                 Some(known_end) => traces.push(LogTrace { dir: index, known_end, is_end_certain }),
-                None if dir.losses().was_just_created(name, topic_id)? => {
+                None if dir.checkpoints().new_logs().was_just_created(name, topic_id)? => {
                     traces.push(LogTrace { dir: index, known_end: Offset(0), is_end_certain: false });
                 }
                 None => {}
             }
-            has_old_dir |= dir.arrivals().has_checkpoints()?;
+            has_old_dir |= dir.checkpoints().has_checkpoints()?;
         }
         let is_older = self.dirs.lost.is_rolled_back();
         // An operator who takes one of several disks out of service has said that its logs are gone.

@@ -157,8 +157,8 @@ impl ReplicaDataLossTracker {
     fn never_had(&self, name: &str, key: PartitionKey) -> bool {
         self.dirs.iter().all(|last| {
             let has_no_trace = || {
-                matches!(last.dir.losses().checkpointed_end(name), Ok(None))
-                    && matches!(last.dir.losses().was_just_created(name, key.0), Ok(false))
+                matches!(last.dir.checkpoints().checkpointed_end(name), Ok(None))
+                    && matches!(last.dir.checkpoints().new_logs().was_just_created(name, key.0), Ok(false))
             };
             !last.dir.failed() && last.has_kept(key) && has_no_trace()
         })

@@ -15,9 +15,9 @@ pub fn place_staged_logs(dirs: &LogDirs, image: &Image, broker: BrokerId) -> Vec
         let mut needed = Vec::new();
         // A log waits as long as somebody else's directory has its name.
         let is_free =
-            |topic: &Topic, index| !dir.listing().holds_only_unknown(&log_name(&topic.name, index)).unwrap_or(false);
+            |topic: &Topic, index| !dir.root().holds_only_unknown(&log_name(&topic.name, index)).unwrap_or(false);
         for log in dir
-            .arrivals()
+            .staged_logs()
             .take_staged(|log| image.topic_by_id(log.topic_id).is_some_and(|topic| is_free(topic, log.index)))
         {
             let topic = image.topic_by_id(log.topic_id).expect("only logs with a topic were taken");
@@ -31,7 +31,7 @@ pub fn place_staged_logs(dirs: &LogDirs, image: &Image, broker: BrokerId) -> Vec
             }
         }
         let holders: Vec<PathBuf> = needed.iter().map(|(log, _)| log.holder.clone()).collect();
-        match dir.arrivals().place_staged(needed) {
+        match dir.place_staged(needed) {
             Ok(()) => left_over.extend(holders),
             Err(error) => tracing::error!(dir = %dir.path().display(), %error,
                 "the logs of a fork or an undeleted topic could not be renamed; the broker tries again"),

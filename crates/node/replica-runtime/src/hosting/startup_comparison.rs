@@ -29,7 +29,7 @@ impl HostedLogs {
         let dirs = Arc::clone(&self.opener.dirs);
         for (_, dir) in dirs.working() {
             // An error fails the directory, whose partitions are offline then.
-            let _ = dir.session().begin_session();
+            let _ = dir.begin_session();
             store_clock_note(dir, &self.opener.clock);
             if let Err(error) = dir.losses().read_loss_notes() {
                 tracing::error!(dir = %dir.path().display(), %error, "cannot read the notes about lost records");
@@ -70,7 +70,7 @@ impl HostedLogs {
         self.place_staged(known.image());
         // The controller refuses a copy with the logs that an earlier process has staged.
         let is_unused = |log: &StagedLog| known.image().topic_by_id(log.topic_id).is_none();
-        let unused = dirs.all().iter().flat_map(|dir| dir.arrivals().take_staged(is_unused));
+        let unused = dirs.all().iter().flat_map(|dir| dir.staged_logs().take_staged(is_unused));
         unused.for_each(|log| self.trash.add_log(log.holder, Reason::StagedLogUnused, now));
         self.is_compared = true;
         Ok(())
@@ -88,7 +88,7 @@ impl HostedLogs {
         kept_topics: &mut HashSet<Uuid>,
     ) -> io::Result<Vec<(String, Uuid)>> {
         let (dir, stop) = (&*self.opener.dirs.all()[index], self.opener.stops[index]);
-        let mut contents = dir.listing().contents()?;
+        let mut contents = dir.root().contents()?;
         let lost = LostDeletions::take((index, dir), &mut contents, known, &self.opener.clock)?;
         self.strays.extend(lost.strays);
         kept_topics.extend(&contents.kept);
@@ -109,7 +109,7 @@ impl HostedLogs {
                 // of the log.
                 match known.hosts(name) {
                     true => {}
-                    false if dir.listing().is_unfinished_log(name, known.topic_of(name).is_some())? => {
+                    false if dir.root().is_unfinished_log(name, known.topic_of(name).is_some())? => {
                         gone.push(name.as_str())
                     }
                     false => unknown.push(name.clone()),
@@ -125,7 +125,7 @@ impl HostedLogs {
                     unknown.push(name.clone());
                 }
                 LogMetadataMatch::DeletedTopic => deleted.push((name.as_str(), id)),
-                LogMetadataMatch::OtherBrokers if known.is_as_new_as(name, dir.listing().stored_epoch(name)?) => {
+                LogMetadataMatch::OtherBrokers if known.is_as_new_as(name, dir.root().stored_epoch(name)?) => {
                     gone.push(name.as_str())
                 }
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
@@ -145,8 +145,8 @@ impl HostedLogs {
         }
         deletion::report_unknown(dir.path(), &unknown);
         leftovers.extend(lost.expired);
-        leftovers.extend(dir.listing().set_all_aside(&gone, LeftoverPartitionDirKind::Deleted)?);
-        leftovers.extend(dir.listing().set_all_aside(&strays, LeftoverPartitionDirKind::Stray)?);
+        leftovers.extend(dir.set_all_aside(&gone, LeftoverPartitionDirKind::Deleted)?);
+        leftovers.extend(dir.set_all_aside(&strays, LeftoverPartitionDirKind::Stray)?);
         Ok(served)
     }
 }

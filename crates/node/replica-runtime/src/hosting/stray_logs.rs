@@ -159,7 +159,7 @@ impl KnownTopics<'_> {
 pub fn keep_start(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uuid) {
     // Without a rollback, somebody has put the log in the place of another topic's, whose offset would delete records.
     if (rollback::is_pending(known.image) || known.topic_of(name).is_none_or(|named| named == id))
-        && let Err(error) = dir.deleted_topics().keep_stray_start(name)
+        && let Err(error) = dir.keep_stray_start(name)
     {
         tracing::warn!(log = name, %error, "the start of a stray cannot be stored; deleted records may come back");
     }
@@ -182,7 +182,7 @@ pub fn handle_leftovers(
         match handle_one(dirs, dir, known, kept, leftover) {
             Ok(LeftoverLogDirResult::Remove(path, reason)) => removed.push((path, reason)),
             Ok(LeftoverLogDirResult::Stray(stray)) => {
-                let id = dir.listing().leftover_topic_id(&stray).ok().flatten().unwrap_or_default();
+                let id = dir.root().leftover_topic_id(&stray).ok().flatten().unwrap_or_default();
                 strays.push(Stray::read((index, dir), &stray.name, stray.log_name(), id));
             }
             Ok(LeftoverLogDirResult::Done) => {}
@@ -214,7 +214,7 @@ pub fn restore_adopted(dirs: &LogDirs, strays: &[Stray], view: &View, image: &Im
         let Some(log) = stray.adopted_name(image, broker).filter(|_| !is_open(stray)) else { return true };
         let restored = host::awaiting_descriptors(|| {
             if stray.is_deleted && !revived.contains(&(stray.dir, stray.topic_id)) {
-                dirs.all()[stray.dir].deleted_topics().keep_revived_starts(stray.topic_id)?;
+                dirs.all()[stray.dir].keep_revived_starts(stray.topic_id)?;
                 revived.insert((stray.dir, stray.topic_id));
             }
             let is_free = stray.has_name(&log) || !dirs.have(&log)?;
@@ -228,7 +228,7 @@ pub fn restore_adopted(dirs: &LogDirs, strays: &[Stray], view: &View, image: &Im
         !restored.unwrap_or(false)
     });
     for (dir, id) in revived {
-        if let Err(error) = host::awaiting_descriptors(|| dirs.all()[dir].deleted_topics().forget_revived(id)) {
+        if let Err(error) = host::awaiting_descriptors(|| dirs.all()[dir].kept_logs().forget_revived(id)) {
             tracing::warn!(%error, "the list of the kept logs of an adopted topic stays until the next start");
         }
     }
@@ -256,7 +256,7 @@ fn handle_one(
             let deleted = match leftover.kind {
                 LeftoverPartitionDirKind::Deleted => leftover,
                 LeftoverPartitionDirKind::Stray | LeftoverPartitionDirKind::Future => {
-                    dir.listing().change_kind(&leftover, LeftoverPartitionDirKind::Deleted)?
+                    dir.change_kind(&leftover, LeftoverPartitionDirKind::Deleted)?
                 }
             };
             Ok(LeftoverLogDirResult::Remove(dir.path().join(deleted.name), reason))
@@ -267,11 +267,11 @@ fn handle_one(
                 from = leftover.name,
                 "restoring the only log of a partition, which was found under another name"
             );
-            dir.listing().restore(&leftover, &log)?;
+            dir.restore_leftover(&leftover, &log)?;
             Ok(LeftoverLogDirResult::Done)
         }
         LeftoverLogDirAction::MakeStray => {
-            Ok(LeftoverLogDirResult::Stray(dir.listing().change_kind(&leftover, LeftoverPartitionDirKind::Stray)?))
+            Ok(LeftoverLogDirResult::Stray(dir.change_kind(&leftover, LeftoverPartitionDirKind::Stray)?))
         }
         LeftoverLogDirAction::Keep => Ok(match leftover.kind {
             LeftoverPartitionDirKind::Stray => LeftoverLogDirResult::Stray(leftover),
@@ -287,7 +287,7 @@ fn action_for(
     kept: &HashSet<Uuid>,
     leftover: &LeftoverPartitionDir,
 ) -> io::Result<LeftoverLogDirAction> {
-    let Some(topic) = dir.listing().leftover_topic_id(leftover)? else { return Ok(LeftoverLogDirAction::Keep) };
+    let Some(topic) = dir.root().leftover_topic_id(leftover)? else { return Ok(LeftoverLogDirAction::Keep) };
     let (owner, log) = known.owner_of_leftover(leftover, topic);
     let is_stray = leftover.kind == LeftoverPartitionDirKind::Stray;
     let is_deleted = leftover.kind == LeftoverPartitionDirKind::Deleted;
@@ -325,7 +325,7 @@ fn action_for(
 
 /// Returns whether a working log directory has the log `name` of `topic`, or one of that name without a topic id.
 fn has_log_of(dirs: &LogDirs, name: &str, topic: Uuid) -> io::Result<bool> {
-    let has = |dir: &LogDir| Ok(dir.listing().holds_log(name)? && dir.topic_id(name)?.is_none_or(|id| id == topic));
+    let has = |dir: &LogDir| Ok(dir.root().holds_log(name)? && dir.topic_id(name)?.is_none_or(|id| id == topic));
     dirs.working().try_fold(false, |found, (_, dir)| if found { Ok(true) } else { has(dir) })
 }
 

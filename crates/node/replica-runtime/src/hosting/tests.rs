@@ -210,7 +210,7 @@ const ELSEWHERE: ErrorCode = ErrorCode::NOT_LEADER_OR_FOLLOWER;
 
 /// Returns the names of the logs in the log directory of `hosting`.
 fn logs(hosting: &HostedLogs) -> Vec<String> {
-    hosting.opener.dirs.all()[0].listing().logs().unwrap()
+    hosting.opener.dirs.all()[0].root().logs().unwrap()
 }
 
 #[test]
@@ -294,7 +294,7 @@ fn a_start_removes_a_log_whose_creation_was_interrupted_if_its_topic_is_gone() {
     compare(&mut hosting, &cluster(&[(&[1], Some(1), 0), (&[1], Some(1), 0), (&[2], Some(2), 0)]));
     assert_eq!(logs(&hosting), ["anybodys-0", "t-0", "t-1"]);
     hosting.trash.remove_due(Duration::MAX);
-    assert_eq!(dir.listing().contents().unwrap().leftovers, []);
+    assert_eq!(dir.root().contents().unwrap().leftovers, []);
 }
 
 #[test]
@@ -388,13 +388,13 @@ fn stage_undelete(hosting: &HostedLogs, view: &View) {
 /// Returns the number of directories that are no logs, after all that are unused were removed.
 fn leftovers(hosting: &HostedLogs) -> usize {
     let dir = &hosting.opener.dirs.all()[0];
-    dir.deleted_topics()
+    dir.kept_logs()
         .give_up_kept(Timestamp(0))
         .unwrap()
         .into_iter()
         .for_each(|path| hosting.trash.add(path, Duration::ZERO));
     hosting.trash.remove_due(Duration::MAX);
-    dir.listing().contents().unwrap().leftovers.len()
+    dir.root().contents().unwrap().leftovers.len()
 }
 
 #[test]
@@ -411,7 +411,7 @@ fn the_logs_of_a_deleted_topic_are_kept_as_long_as_the_metadata_lists_it() {
             true => hosting = restart(&sim, unlisted).0,
             false => drop(publish(&mut hosting, &view, unlisted)),
         }
-        assert_eq!((leftovers(&hosting), hosting.opener.dirs.all()[0].deleted_topics().kept_bytes()), (0, 0));
+        assert_eq!((leftovers(&hosting), hosting.opener.dirs.all()[0].kept_logs().kept_bytes()), (0, 0));
     }
 }
 

@@ -16,10 +16,10 @@ pub fn is_unknown_log(dir: &LogDir, known: &KnownTopics<'_>, name: &str, id: Uui
         LogMetadataMatch::Unknown if known.hosts(name) => Ok(false),
         LogMetadataMatch::DeletedTopic if has_name_of_its_topic(known, name, id) => Ok(false),
         LogMetadataMatch::DeletedTopic => {
-            Ok(!dir.arrivals().has_used(name)? && !dir.losses().was_just_created(name, id)?)
+            Ok(!dir.checkpoints().has_used(name)? && !dir.checkpoints().new_logs().was_just_created(name, id)?)
         }
         // A log that a broker has used here is this cluster's, whatever the metadata has lost.
-        LogMetadataMatch::Unknown => Ok(known.topic_of(name) != Some(id) && !dir.arrivals().has_used(name)?),
+        LogMetadataMatch::Unknown => Ok(known.topic_of(name) != Some(id) && !dir.checkpoints().has_used(name)?),
     }
 }
 
@@ -41,6 +41,6 @@ pub fn is_unknown_leftover(dir: &LogDir, known: &KnownTopics<'_>, leftover: &Lef
     };
     match dir.topic_id(&leftover.name)? {
         Some(id) => Ok(may_be_foreign && !known.contains(id)),
-        None => dir.listing().holds_only_unknown(&leftover.name),
+        None => dir.root().holds_only_unknown(&leftover.name),
     }
 }

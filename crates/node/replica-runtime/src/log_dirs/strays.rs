@@ -39,8 +39,8 @@ impl Stray {
             topic_id,
             index: PartitionIndex(index.parse().unwrap_or(-1)),
             // Once the log is open, its broker reports a later epoch to the controller.
-            leader_epoch: dir.listing().stored_epoch(entry).unwrap_or(LeaderEpoch::NONE),
-            bytes: dir.listing().bytes_in(entry).unwrap_or(0),
+            leader_epoch: dir.root().stored_epoch(entry).unwrap_or(LeaderEpoch::NONE),
+            bytes: dir.root().bytes_in(entry).unwrap_or(0),
             is_deleted: false,
             dir: at,
             entry: entry.to_owned(),
@@ -69,7 +69,7 @@ impl Stray {
             return Ok(None);
         }
         let stray = LeftoverPartitionDir { kind: LeftoverPartitionDirKind::Stray, name: self.entry.clone() };
-        Ok(Some(dir.path().join(dir.listing().change_kind(&stray, LeftoverPartitionDirKind::Deleted)?.name)))
+        Ok(Some(dir.path().join(dir.change_kind(&stray, LeftoverPartitionDirKind::Deleted)?.name)))
     }
 
     /// Returns the name under which `broker` must open the stray; `None` unless `image` has adopted it.
@@ -90,12 +90,12 @@ impl Stray {
     pub(crate) fn restore(&self, dir: &LogDir, name: &str) -> io::Result<()> {
         let kind = LeftoverPartitionDirKind::Stray;
         let leftover = match dir.topic_id(name)? {
-            Some(id) if id == self.topic_id => dir.listing().set_all_aside(&[name], kind)?.remove(0),
+            Some(id) if id == self.topic_id => dir.set_all_aside(&[name], kind)?.remove(0),
             // A new topic has needed that name since.
             _ if self.has_name(name) => LeftoverPartitionDir::first_of(name, self.topic_id, kind),
             _ => LeftoverPartitionDir { kind, name: self.entry.clone() },
         };
-        dir.listing().restore(&leftover, name)
+        dir.restore_leftover(&leftover, name)
     }
 }
 

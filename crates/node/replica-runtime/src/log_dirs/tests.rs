@@ -159,13 +159,13 @@ fn a_log_that_was_served_while_the_newer_one_was_missing_is_not_removed() {
         let error = both.resolve_duplicates().unwrap_err().to_string();
         assert!(error.contains("the partition t-0 lies in both /a and /b"), "{error}");
         // The operator removes one of the two.
-        drop(dir_on(&sim, "/b").listing().set_aside("t-0").unwrap());
+        drop(dir_on(&sim, "/b").set_aside("t-0").unwrap());
         let whole = LogDirs::new(vec![dir_on(&sim, "/a"), dir_on(&sim, "/b")], Some(0), false);
         assert!(whole.resolve_duplicates().unwrap().is_empty() && !whole.may_be_older());
         let log = Log::open(&whole.all()[0], "t-0", LogConfig::default(), LastShutdown::Clean).unwrap();
         assert_eq!(log.reader().end().offset, Offset(2));
         drop(log);
-        drop(dir_on(&sim, "/a").listing().set_aside("t-0").unwrap());
+        drop(dir_on(&sim, "/a").set_aside("t-0").unwrap());
     }
 }
 
@@ -176,7 +176,7 @@ fn after_an_interrupted_move_the_complete_copy_is_used() {
     assert_eq!(dirs.resolve_duplicates().unwrap().len(), 1);
     assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::Found(1));
     drop(Log::open(&dirs.all()[1], "t-0", LogConfig::default(), LastShutdown::Clean).unwrap());
-    assert!(!dirs.may_be_older() && !dirs.all()[1].arrivals().was_moved_here("t-0").unwrap());
+    assert!(!dirs.may_be_older() && !dirs.all()[1].move_markers().was_moved_here("t-0").unwrap());
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn a_log_is_found_and_one_of_another_topic_with_its_name_is_renamed() {
     let twice = dirs.resolve_duplicates().unwrap_err().to_string();
     assert!(twice.contains("the partition t-0 lies in both /b and /c"), "{twice}");
     assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::Found(2));
-    let left = dirs.all()[1].listing().contents().unwrap().leftovers;
+    let left = dirs.all()[1].root().contents().unwrap().leftovers;
     assert_eq!(left.iter().map(|leftover| leftover.kind).collect::<Vec<_>>(), [LeftoverPartitionDirKind::Stray]);
     assert!(dirs.resolve_duplicates().unwrap().is_empty());
 }
@@ -261,11 +261,11 @@ fn the_epoch_of_the_last_broker_counts_if_it_closed_all_directories() {
     for (epochs, last) in [([7, 7], 7), ([7, 5], -1), ([-1, -1], -1)] {
         for (dir, epoch) in [&one, &other].into_iter().zip(epochs) {
             dir.session().set_broker_epoch(epoch);
-            dir.session().mark_clean_shutdown().unwrap();
-            dir.session().begin_session().unwrap();
+            dir.mark_clean_shutdown().unwrap();
+            dir.begin_session().unwrap();
         }
         assert_eq!(LogDirs::new(vec![Arc::clone(&one), Arc::clone(&other)], Some(0), false).last_broker_epoch(), last);
     }
-    one.session().begin_session().unwrap();
+    one.begin_session().unwrap();
     assert_eq!(LogDirs::new(vec![one], Some(0), false).last_broker_epoch(), -1, "the process died");
 }

@@ -252,7 +252,7 @@ impl PeriodicTasks {
     /// Begins to remove the kept logs of deleted topics whose time is over or whose room is needed, and the staged logs
     /// whose topics were never created.
     fn give_up_unused_logs(&self, now: Timestamp) {
-        let kept = self.dir.deleted_topics().give_up_kept(now).unwrap_or_else(|error| {
+        let kept = self.dir.kept_logs().give_up_kept(now).unwrap_or_else(|error| {
             tracing::warn!(%error, "the kept logs of deleted topics could not be checked; the broker tries again");
             Vec::new()
         });
@@ -261,7 +261,7 @@ impl PeriodicTasks {
             monotonic.saturating_sub(log.since) >= STAGED_LOG_LIFETIME && view.topic_by_id(log.topic_id).is_none()
         };
         kept.into_iter().for_each(|path| self.trash.add_log(path, Reason::TopicDeleted, monotonic));
-        let staged = self.dir.arrivals().take_staged(is_unused).into_iter();
+        let staged = self.dir.staged_logs().take_staged(is_unused).into_iter();
         staged.for_each(|log| self.trash.add_log(log.holder, Reason::StagedLogUnused, monotonic));
         self.trash.remove_due(monotonic);
     }

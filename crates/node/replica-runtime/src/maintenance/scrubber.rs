@@ -176,7 +176,7 @@ impl Scrubber {
 
     /// Returns the time up to which all due segments were checked, by this process or an earlier one.
     fn resume(&self) -> Timestamp {
-        let stored = self.dirs.all().first().and_then(|dir| dir.checkpoints().scrubbed_until().ok().flatten());
+        let stored = self.dirs.all().first().and_then(|dir| dir.scrubbed_until().ok().flatten());
         stored.unwrap_or_else(|| {
             let now = Timestamp(self.clock.now_ms());
             self.note_progress(now);
@@ -186,7 +186,7 @@ impl Scrubber {
 
     fn note_progress(&self, until: Timestamp) {
         if let Some(dir) = self.dirs.all().first().filter(|dir| !dir.failed())
-            && let Err(error) = dir.checkpoints().note_scrubbed_until(until)
+            && let Err(error) = dir.note_scrubbed_until(until)
         {
             tracing::debug!(
                 %error,

@@ -18,45 +18,45 @@ use std::io;
 
 use record::Offset;
 
+use super::Checkpoints;
 use crate::files::io_errors::is_storage_full;
-use crate::log_dir::Checkpoints;
 use crate::reader::LogReader;
 
 /// The late start of a log that has not been opened under the rule yet.
 const UNKNOWN: Offset = Offset(i64::MAX);
 
-impl Checkpoints<'_> {
+impl Checkpoints {
     /// Lets the log `name` begin with its first segment when it is opened next, even if earlier ones are missing. This
     /// is for an only replica, whose operator may remove the oldest files to free the disk.
-    pub fn accept_late_start(self, name: &str) {
-        self.0.accepted_late_starts.lock().insert(name.to_owned());
+    pub fn accept_late_start(&self, name: &str) {
+        self.accepted_late_starts.lock().insert(name.to_owned());
     }
 
     /// Returns the offset from which on the log `name` must have segments; `None` if its first segment decides.
-    pub(crate) fn expected_start(self, name: &str) -> io::Result<Option<Offset>> {
-        if self.0.accepted_late_starts.lock().contains(name) {
+    pub(crate) fn expected_start(&self, name: &str) -> io::Result<Option<Offset>> {
+        if self.accepted_late_starts.lock().contains(name) {
             return Ok(None);
         }
 
         self.ensure_late_starts()?;
-        match self.0.log_start_offsets.find_in_appendix(name) {
+        match self.log_start_offsets.find_in_appendix(name) {
             Some(UNKNOWN) => Ok(None),
             late_start => Ok(Some(self.log_start_offset(name)?.max(late_start.unwrap_or_default()))),
         }
     }
 
     /// Notes in memory that the log `name` was opened with its first segment at `base_offset`.
-    pub(crate) fn note_first_segment(self, name: &str, base_offset: Offset) -> io::Result<()> {
-        self.0.accepted_late_starts.lock().remove(name);
+    pub(crate) fn note_first_segment(&self, name: &str, base_offset: Offset) -> io::Result<()> {
+        self.accepted_late_starts.lock().remove(name);
         self.ensure_late_starts()?;
         let late_start = (base_offset > self.log_start_offset(name)?).then_some(base_offset);
-        self.0.log_start_offsets.set_in_appendix(name, late_start);
+        self.log_start_offsets.set_in_appendix(name, late_start);
         Ok(())
     }
 
     /// Notes in memory that the log begins late if it has lost its oldest files as an only replica. Otherwise they
     /// would count as damage once the partition has more replicas.
-    pub fn note_removed_start(self, log: &LogReader) -> io::Result<()> {
+    pub fn note_removed_start(&self, log: &LogReader) -> io::Result<()> {
         let list = log.segment_list();
         let removed = list.all().iter().take_while(|segment| segment.is_removed_by_operator()).count();
         if removed == 0 {
@@ -67,37 +67,37 @@ impl Checkpoints<'_> {
     }
 
     /// Notes in memory that the log `name` comes from elsewhere, so that nothing is known about its first segment.
-    pub(crate) fn note_unknown_start(self, name: &str) -> io::Result<()> {
+    pub(crate) fn note_unknown_start(&self, name: &str) -> io::Result<()> {
         self.ensure_late_starts()?;
-        self.0.log_start_offsets.set_in_appendix(name, Some(UNKNOWN));
+        self.log_start_offsets.set_in_appendix(name, Some(UNKNOWN));
         Ok(())
     }
 
     /// Writes the late starts that the opening of logs has changed, before these logs take records. An error fails the
     /// directory, unless the disk is full and so takes none.
-    pub(crate) fn store_late_starts(self) {
-        if self.0.log_start_offsets.has_unwritten_appendix() {
-            let _ = self.store(&self.0.log_start_offsets);
+    pub(crate) fn store_late_starts(&self) {
+        if self.log_start_offsets.has_unwritten_appendix() {
+            let _ = self.store(&self.log_start_offsets);
         }
     }
 
     /// Makes the log start offsets durable, so that the segments below them may leave their logs. Does no I/O if the
     /// checkpoint is up to date.
-    pub(crate) fn store_before_segments_leave(self) -> io::Result<()> {
-        match self.store(&self.0.log_start_offsets) {
+    pub(crate) fn store_before_segments_leave(&self) -> io::Result<()> {
+        match self.store(&self.log_start_offsets) {
             // Retention must be able to free the disk. The next checkpoint brings the evidence back.
             Err(error) if is_storage_full(&error) => {
-                self.0.watch(self.0.log_start_offsets.remove_copy(&self.0.disk, &self.0.path))?;
-                self.0.watch_sync(self.0.disk.sync_dir(&self.0.path))
+                self.root.watch(self.log_start_offsets.remove_copy(self.root.disk(), self.root.path()))?;
+                self.root.watch_sync(self.root.disk().sync_dir(self.root.path()))
             }
             stored => stored,
         }
     }
 
     /// Gives the checkpoint an appendix in memory if it has none. Nothing is known about the logs that exist by then.
-    fn ensure_late_starts(self) -> io::Result<()> {
-        self.0.log_start_offsets.ensure_appendix(&self.0.disk, &self.0.path, || {
-            Ok(self.0.listing().logs()?.into_iter().map(|name| (name, UNKNOWN)).collect())
+    fn ensure_late_starts(&self) -> io::Result<()> {
+        self.log_start_offsets.ensure_appendix(self.root.disk(), self.root.path(), || {
+            Ok(self.root.logs()?.into_iter().map(|name| (name, UNKNOWN)).collect())
         })
     }
 }

@@ -61,11 +61,11 @@ impl ScriptRun {
         let promises = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
         let sim = SimDisk::with_crash_model(promises);
         let dir = log_dir(&sim);
-        dir.session().begin_session().unwrap();
+        dir.begin_session().unwrap();
         let log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
         log.reader().set_replicated(true);
         let log = Some(log);
-        dir.session().recovery_is_complete().unwrap();
+        dir.recovery_is_complete().unwrap();
         let state = ExpectedState { ops: sim.op_count(), now: 10_000, ..ExpectedState::default() };
         ScriptRun { rng: Rng::seeded(seed), sim, dir, log, sequences: [0; 3], states: vec![state] }
     }
@@ -133,9 +133,9 @@ impl ScriptRun {
             ScriptStep::Checkpoint => self.dir.checkpoints().write_checkpoints().unwrap(),
             ScriptStep::Restart => {
                 log.close().unwrap();
-                self.dir.session().mark_clean_shutdown().unwrap();
+                self.dir.mark_clean_shutdown().unwrap();
                 self.dir = Arc::new(LogDir::new(Disk::sim(self.sim.clone()), "/data".into()));
-                let stop = self.dir.session().begin_session().unwrap();
+                let stop = self.dir.begin_session().unwrap();
                 log = Log::open(&self.dir, NAME, small(), stop).unwrap();
                 next.durable_end = next.end;
             }
@@ -176,7 +176,7 @@ struct LogAfterCrash {
 
 fn recovered(sim: &SimDisk) -> Result<LogAfterCrash, String> {
     let dir = log_dir(sim);
-    let stop = dir.session().begin_session().unwrap();
+    let stop = dir.begin_session().unwrap();
     let log = Log::open(&dir, NAME, small(), stop).map_err(|error| format!("it doesn't open: {error}"))?;
     if log.reader().segment_list().all().iter().any(|segment| segment.missing().is_some()) {
         return Err(format!("nobody has removed a segment, but it reports {:?}", log.damage()));

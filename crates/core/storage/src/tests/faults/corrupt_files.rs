@@ -21,8 +21,8 @@ struct WrittenLog {
 fn written(closed: bool) -> WrittenLog {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
-    dir.session().begin_session().unwrap();
-    dir.session().recovery_is_complete().unwrap();
+    dir.begin_session().unwrap();
+    dir.recovery_is_complete().unwrap();
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     let mut batches = Vec::new();
     for index in 0..16 {
@@ -39,7 +39,7 @@ fn written(closed: bool) -> WrittenLog {
     dir.checkpoints().write_checkpoints().unwrap();
     if closed {
         log.close().unwrap();
-        dir.session().mark_clean_shutdown().unwrap();
+        dir.mark_clean_shutdown().unwrap();
     }
     sim.forget_history();
     WrittenLog { sim, batches: expected(&batches, 0), log_start }
@@ -126,7 +126,7 @@ fn is_as_written(written: &WrittenLog, served: &[Option<ExpectedBatch>], is_stam
 
 fn begin_and_open(sim: &SimDisk) -> (LastShutdown, Result<Log, String>) {
     let dir = log_dir(sim);
-    let stop = dir.session().begin_session().unwrap();
+    let stop = dir.begin_session().unwrap();
     (stop, Log::open(&dir, NAME, small(), stop).map_err(|error| error.to_string()))
 }
 

@@ -185,10 +185,10 @@ fn the_mark_of_a_clean_shutdown_is_removed_before_anything_is_written() {
     let log = create(&sim, small());
     log.close().unwrap();
     let dir = log_dir(&sim);
-    dir.session().mark_clean_shutdown().unwrap();
+    dir.mark_clean_shutdown().unwrap();
     let cut = || LogDir::new(Disk::sim(sim.power_failure(host::sim::PowerLossOutcome::None)), "/data".into());
-    assert_eq!(cut().session().begin_session().unwrap(), LastShutdown::Clean);
-    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Clean);
-    assert_eq!(cut().session().begin_session().unwrap(), LastShutdown::PowerFailure);
-    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::ProcessCrash);
+    assert_eq!(cut().begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
+    assert_eq!(cut().begin_session().unwrap(), LastShutdown::PowerFailure);
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::ProcessCrash);
 }

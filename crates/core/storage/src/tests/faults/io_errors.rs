@@ -103,7 +103,7 @@ fn records_that_a_start_finds_after_a_failed_sync_reach_the_disk() {
         sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
         log.flush().unwrap_err();
         let sim = sim.fork_after_process_crash();
-        open(&sim, small(), log_dir(&sim).session().begin_session().unwrap());
+        open(&sim, small(), log_dir(&sim).begin_session().unwrap());
         let log = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
         assert_eq!(read_all(&log.reader()).unwrap(), expected(&all, 0), "{synced} and {unsynced} batches");
     }

@@ -308,8 +308,8 @@ fn a_log_missing_in_the_checkpoint_has_recovery_point_0() {
     for (checkpoint, kept) in [("as it was", 2), ("garbage", 12), ("none", 12)] {
         let sim = SimDisk::new();
         let dir = log_dir(&sim);
-        dir.session().begin_session().unwrap();
-        dir.session().recovery_is_complete().unwrap();
+        dir.begin_session().unwrap();
+        dir.recovery_is_complete().unwrap();
         let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
         append(&mut log, &batches(12));
         drop(log);

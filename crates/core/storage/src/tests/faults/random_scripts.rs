@@ -153,9 +153,9 @@ impl ScriptRun {
             }
             ScriptStep::Restart => {
                 self.log.take()?.close().ok()?;
-                self.dir.session().mark_clean_shutdown().ok()?;
+                self.dir.mark_clean_shutdown().ok()?;
                 self.dir = std::sync::Arc::new(LogDir::new(Disk::sim(self.sim.clone()), "/data".into()));
-                let stop = self.dir.session().begin_session().ok()?;
+                let stop = self.dir.begin_session().ok()?;
                 self.log = Some(Log::open(&self.dir, NAME, small(), stop).ok()?);
             }
             ScriptStep::Delete => {
@@ -207,7 +207,7 @@ fn recovered(sim: &SimDisk) -> Result<Option<LogAfterCrash>, String> {
     if !dir.disk().exists(&dir.path().join(NAME)).unwrap() {
         return Ok(None);
     }
-    let stop = dir.session().begin_session().unwrap();
+    let stop = dir.begin_session().unwrap();
     let log = Log::open(&dir, NAME, small(), stop).map_err(|error| format!("it doesn't open: {error}"))?;
     let reader = log.reader();
     let (start, mut batches, mut from) = (reader.log_start_offset(), Vec::new(), reader.log_start_offset());

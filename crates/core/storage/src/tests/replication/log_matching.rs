@@ -25,12 +25,12 @@ impl TestReplica {
     /// Starts on the disk `sim` as a broker does, and opens or creates the log.
     fn start(sim: SimDisk) -> TestReplica {
         let dir = log_dir(&sim);
-        let stop = dir.session().begin_session().unwrap();
+        let stop = dir.begin_session().unwrap();
         let log = match dir.has(NAME).unwrap() {
             true => Log::open(&dir, NAME, small(), stop).unwrap(),
             false => Log::create(&dir, NAME, TOPIC_ID, small()).unwrap(),
         };
-        dir.session().recovery_is_complete().unwrap();
+        dir.recovery_is_complete().unwrap();
         TestReplica { sim, dir, log }
     }
 

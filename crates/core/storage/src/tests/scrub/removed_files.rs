@@ -360,8 +360,8 @@ fn a_late_start_follows_a_log_that_was_a_stray_or_has_moved() {
     drop(open_as_only_replica(&sim));
 
     let dir = log_dir(&sim);
-    let stray = dir.listing().set_all_aside(&[NAME], LeftoverPartitionDirKind::Stray).unwrap().remove(0);
-    dir.listing().restore(&stray, NAME).unwrap();
+    let stray = dir.set_all_aside(&[NAME], LeftoverPartitionDirKind::Stray).unwrap().remove(0);
+    dir.restore_leftover(&stray, NAME).unwrap();
     let log = create(&sim, small());
     assert_is_intact_from(&log, start);
 

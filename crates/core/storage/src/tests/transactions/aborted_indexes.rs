@@ -239,7 +239,7 @@ fn an_index_without_a_note_is_used_as_it_is_and_protected_from_then_on() {
 fn many() -> (SimDisk, TransactionModel) {
     let (sim, mut model) = (SimDisk::new(), TransactionModel::default());
     let dir = log_dir(&sim);
-    dir.session().begin_session().unwrap();
+    dir.begin_session().unwrap();
     let names = [NAME, "b-0", "c-0", "d-0", "e-0", "f-0"];
     let wanted =
         names.map(|name| NewLog { name: name.to_owned(), topic_id: TOPIC_ID, config: small().into() }).to_vec();
@@ -252,14 +252,14 @@ fn many() -> (SimDisk, TransactionModel) {
 fn close_all(logs: Vec<Log>) {
     let dir = Arc::clone(logs[0].dir());
     assert!(dir.close_logs(logs, 1).iter().all(Result::is_ok));
-    dir.session().mark_clean_shutdown().unwrap();
+    dir.mark_clean_shutdown().unwrap();
 }
 
 /// Opens all logs after a graceful shutdown. The one with transactions comes first.
 fn open_all(sim: &SimDisk) -> Vec<Log> {
     let dir = log_dir(sim);
-    assert_eq!(dir.session().begin_session().unwrap(), LastShutdown::Clean);
-    let mut wanted: Vec<_> = dir.listing().logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
+    assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
+    let mut wanted: Vec<_> = dir.root().logs().unwrap().into_iter().map(|name| (name, small().into())).collect();
     wanted.sort_by_key(|(name, _)| name != NAME);
     dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {}).into_iter().map(Result::unwrap).collect()
 }

@@ -214,7 +214,7 @@ impl ReturningNode<'_> {
         for dir in self.seed_query.config.log_dirs.iter().map(|path| LogDir::new(self.disk.clone(), path.clone())) {
             if self.own.votes_alone() {
                 // The changes that an old backup has decided alone were never those of the cluster.
-                let _ = dir.session().forget_applied_metadata();
+                let _ = dir.forget_applied_metadata();
             } else if is_rolled_back {
                 // The controller's log may no longer reach back to the noted position.
                 let _ = replica_runtime::applied_metadata::store(&dir, self.membership.cluster, AppliedPosition::LOST);

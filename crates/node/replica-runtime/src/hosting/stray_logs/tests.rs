@@ -55,7 +55,7 @@ fn leftover(
 ) -> (usize, LeftoverPartitionDir) {
     let dir = &dirs.all()[index];
     Log::create(dir, name, topic, LogConfig::default()).unwrap().close().unwrap();
-    (index, dir.listing().set_all_aside(&[name], kind).unwrap().remove(0))
+    (index, dir.set_all_aside(&[name], kind).unwrap().remove(0))
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn while_a_directory_is_missing_no_log_is_restored() {
         handle_leftovers(&incomplete, &known(&image, []), &HashSet::new(), vec![leftover.clone()]),
         (vec![], vec![])
     );
-    assert_eq!(incomplete.all()[1].listing().contents().unwrap().leftovers, [leftover.1]);
+    assert_eq!(incomplete.all()[1].root().contents().unwrap().leftovers, [leftover.1]);
 }
 
 #[test]
