@@ -28,7 +28,7 @@ pub async fn run(source: Rc<Source>) {
             if let Some(log) = log.upgrade()
                 && image.links().mirror(topic).is_some_and(|mirror| mirror.stop.is_none())
             {
-                log.importing().allow_mirror_compaction(end);
+                log.allow_mirror_compaction(end);
             }
         }
     }

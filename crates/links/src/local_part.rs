@@ -130,10 +130,10 @@ pub async fn sync(cx: &Context, request: LinkWork) -> Result<LinkPart, LinkError
         local_groups::list(cx, link_id, &mut part)?;
     }
     let unsynced = syncs.iter().filter_map(|one| view.topic_by_id(one.topic_id)?.partition(one.index).ok());
-    unsynced.for_each(|log| log.importing().request_mirror_sync());
+    unsynced.for_each(|log| log.request_mirror_sync());
     if link.state.is_ending() {
         // After a power failure, nobody could copy the lost records again, and new ones would get their offsets.
-        led_partitions(&view, link_id).for_each(|(_, log)| log.importing().request_mirror_sync());
+        led_partitions(&view, link_id).for_each(|(_, log)| log.request_mirror_sync());
     }
     let LinkFigures { partitions, report, .. } = figures(&cx.node, &view, link, &cx.progress);
     Ok(LinkPart { partitions, report, ..part })
@@ -155,7 +155,7 @@ fn raise_starts(node: &Node, view: &View, link: &LinkRecord, starts: &[LinkedOff
     }
     let reason = Reason::SourceDeleted(link.name.to_string());
     for (log, start) in marked {
-        let due = node.clock.monotonic().saturating_add(log.upkeep().file_delete_delay());
+        let due = node.clock.monotonic().saturating_add(log.file_delete_delay());
         let files = log.advance_start(start, &reason).map_err(LinkError::new)?;
         files.into_iter().for_each(|file| node.partitions.trash.add(file, due));
     }
@@ -164,5 +164,5 @@ fn raise_starts(node: &Node, view: &View, link: &LinkRecord, starts: &[LinkedOff
 
 /// Leaves the gap of a failover in the partitions that this node leads. Blocks.
 fn leave_gap(view: &View, link: &LinkRecord) -> Result<(), LinkError> {
-    led_partitions(view, link.id).try_for_each(|(_, log)| log.importing().reach_offset_floor().map_err(LinkError::new))
+    led_partitions(view, link.id).try_for_each(|(_, log)| log.reach_offset_floor().map_err(LinkError::new))
 }

@@ -20,7 +20,7 @@ use crate::invariants::committed_records::CommittedRecords;
 use crate::invariants::violation::Violation;
 use crate::network::packet::{KeyedRecord, MachineId, NewRecord, Packet, RecordContent, Request, Response};
 use crate::node::preformed_cluster::CONTROLLERS;
-use crate::topic_settings::{DURABLE, is_compacted, is_durable};
+use crate::topic_settings::{DURABLE, is_compacted, topic_configs};
 
 /// The number of topics to which the client writes all the time.
 const BUSY_TOPICS: usize = 3;
@@ -284,14 +284,13 @@ impl Client {
 pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_factor: i16) -> CreateTopics {
     let mut id = [0; 16];
     rng.fill(&mut id);
-    let configs = is_durable(name).then(|| ("flush.messages".to_owned(), Some("1".to_owned()))).into_iter().collect();
     let topic = NewTopic {
         name: name.to_owned(),
         id: Uuid(id),
         num_partitions,
         replication_factor,
         assignments: Vec::new(),
-        configs,
+        configs: topic_configs(name),
     };
     let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1, grows: false };
     CreateTopics { topics: vec![topic], validate_only: false, unfit: Vec::new(), defaults, check_configs: |_| Ok(()) }

@@ -24,20 +24,16 @@ pub enum ProtocolRule {
     ForgottenBrokersRegisterAgain,
     /// A leader acknowledges a record when all replicas in sync have it, not when it has the record itself.
     AcknowledgementsWaitForReplicas,
-    /// A leader commits nothing while fewer replicas are in sync than `min.insync.replicas` demands (KIP-966).
-    TooFewReplicasCommitNothing,
     /// A replica whose process has not shut down gracefully may lack records, so it can't lead until it is in sync
     /// again (KIP-966).
     CrashedReplicasAreNotEligible,
-    /// A follower truncates its log where the epochs differ from the leader's, not at its high watermark (KIP-101).
-    EpochsDecideTruncation,
     /// The clock of the quorum ticks however many requests wait.
     TicksWaitForNoRequest,
 }
 
 impl ProtocolRule {
     /// All rules, in the order in which they are described.
-    pub const ALL: [ProtocolRule; 13] = [
+    pub const ALL: [ProtocolRule; 11] = [
         ProtocolRule::PromisesAreOnDisk,
         ProtocolRule::AnswersFollowTheCommit,
         ProtocolRule::OnlyTheActiveControllerServesTheLog,
@@ -47,9 +43,7 @@ impl ProtocolRule {
         ProtocolRule::SilentBrokersAreFenced,
         ProtocolRule::ForgottenBrokersRegisterAgain,
         ProtocolRule::AcknowledgementsWaitForReplicas,
-        ProtocolRule::TooFewReplicasCommitNothing,
         ProtocolRule::CrashedReplicasAreNotEligible,
-        ProtocolRule::EpochsDecideTruncation,
         ProtocolRule::TicksWaitForNoRequest,
     ];
 }

@@ -3,11 +3,7 @@
 use std::time::Duration;
 
 use config::TopicConfig;
-use metadata::Topic;
 use storage::CompactionSettings;
-
-use crate::protocol_rules;
-use crate::protocol_rules::ProtocolRule;
 
 /// The number of replicas that must be in sync before records are committed (`min.insync.replicas`).
 pub(crate) const MIN_IN_SYNC: u32 = 2;
@@ -30,21 +26,29 @@ pub(crate) fn is_compacted(topic: &str) -> bool {
 /// The beginning of the names of durable topics.
 pub(crate) const DURABLE: char = 'd';
 
-/// Returns the settings of a topic. Segments are small, so that logs roll and are compacted within a simulation.
-pub(crate) fn topic_config(topic: &Topic) -> TopicConfig {
-    let min_insync_replicas =
-        if protocol_rules::is_broken(ProtocolRule::TooFewReplicasCommitNothing) { 1 } else { MIN_IN_SYNC };
-    let (compacts, defaults) = (is_compacted(&topic.name), TopicConfig::default());
-    let mut cleanup = defaults.cleanup;
-    (cleanup.deletes, cleanup.compacts) = (!compacts, compacts);
+/// Returns the configs with which a topic is created.
+pub(crate) fn topic_configs(topic: &str) -> Vec<(String, Option<String>)> {
+    let mut configs = Vec::new();
+    if is_durable(topic) {
+        configs.push(("flush.messages".to_owned(), Some("1".to_owned())));
+    }
+    if is_compacted(topic) {
+        configs.push(("cleanup.policy".to_owned(), Some("compact".to_owned())));
+    }
+    configs
+}
+
+/// Returns the other settings of all topics. Segments are small, so that logs roll and are compacted within a
+/// simulation.
+pub(crate) fn topic_defaults() -> TopicConfig {
+    let defaults = TopicConfig::default();
     TopicConfig {
-        segment_bytes: if compacts { 600 } else { 2_000 },
-        cleanup,
+        segment_bytes: 800,
         compaction: CompactionSettings { delete_retention_ms: DELETE_RETENTION_MS, ..defaults.compaction },
         min_dirty_ratio: 0.0,
         segment_index_bytes: 1_000,
-        min_insync_replicas,
-        flush_messages: if is_durable(&topic.name) { 1 } else { i64::MAX },
+        min_insync_replicas: MIN_IN_SYNC,
+        file_delete_delay: Duration::from_secs(1),
         ..defaults
     }
 }

@@ -454,8 +454,7 @@ impl World {
     /// Ends a process that was asked to stop, in order.
     fn finish(&mut self, node: MachineId) {
         let process = self.machine(node).process.take().expect("a process has stopped");
-        let epoch = process.broker.image.broker(process.broker.id()).map(|broker| broker.epoch);
-        if process.broker.logs.close(epoch).is_err() {
+        if !process.broker.logs.close() {
             self.note_stop(node, RecordLoss::Nothing);
         }
         self.start_after_a_while(node);

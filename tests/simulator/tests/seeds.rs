@@ -182,12 +182,10 @@ fn first_seed(rule: ProtocolRule) -> u64 {
         ProtocolRule::LogsAreJudgedAfterTheOwnRegistration
         | ProtocolRule::EachProcessRegistersAnew
         | ProtocolRule::SilentBrokersAreFenced
-        | ProtocolRule::TooFewReplicasCommitNothing
         | ProtocolRule::TicksWaitForNoRequest => 1,
         ProtocolRule::AnswersFollowTheCommit => 2,
         ProtocolRule::AcknowledgementsWaitForReplicas => 5,
         ProtocolRule::CrashedReplicasAreNotEligible => 9,
-        ProtocolRule::EpochsDecideTruncation => 22,
         ProtocolRule::ForgottenBrokersRegisterAgain => 24,
         ProtocolRule::OnlyTheActiveControllerServesTheLog => 34,
         ProtocolRule::PromisesAreOnDisk => 93,
@@ -231,6 +229,8 @@ const BUGS: &[(Bug, Operation)] = &[
     (Bug::RestartedBrokersJoin, Operation::DelayAlterations),
     (Bug::WokenControllersGiveLeases, Operation::FreezeController),
     (Bug::CommitsWakeNobody, Operation::Storm),
+    (Bug::FollowersTruncateToTheHighWatermark, Operation::Faults),
+    (Bug::TooFewReplicasCommit, Operation::SilenceFollowers),
 ];
 
 #[test(long, needs_optimized)]

@@ -52,6 +52,22 @@ pub enum Bug {
     RacksAreIgnored,
     /// A controller that is elected again counts the silence of a leader that it followed long ago.
     FormerLeaderStaysSilent,
+    /// A follower truncates its log to its high watermark in each new leader epoch, and compares no epochs (KIP-101).
+    FollowersTruncateToTheHighWatermark,
+    /// A leader that lacks the epoch of a follower's last record compares only the end offsets (KIP-279).
+    OnlyEndOffsetsAreCompared,
+    /// A leader serves fetches that name another leader epoch (KIP-320).
+    LeaderEpochsAreNotChecked,
+    /// The high watermark doesn't wait for a follower that the leader has proposed for the ISR (KIP-497).
+    ProposedFollowersDoNotCount,
+    /// A leader commits records while fewer replicas are in sync than `min.insync.replicas` demands (KIP-966).
+    TooFewReplicasCommit,
+    /// A leader takes the refusal of a change of the ISR for final, although a late copy of its request may pass.
+    RefusedIsrChangesAreForgotten,
+    /// A late copy of a marker ends the producer's next transaction.
+    LateMarkersCount,
+    /// The late registration of a dead process replaces that of its successor.
+    LateRegistrationsCount,
     /// A follower is taken into the ISR without a new fetch.
     SilentFollowersRejoin,
     /// A leader whose log has moved to another directory doesn't learn how far its idle followers have got.

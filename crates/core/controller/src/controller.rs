@@ -567,6 +567,11 @@ impl Controller {
     /// Refuses `records` if their request relies on anything that has changed since its sender has `seen` the log.
     fn check_in_time(&self, image: &Image, records: &[Record], seen: Option<Offset>) -> Result<(), RequestError> {
         let Some(seen) = seen else { return Ok(()) };
+        if planted::is(Bug::LateRegistrationsCount)
+            && records.iter().any(|record| matches!(record, Record::RegisterBroker(_)))
+        {
+            return Ok(());
+        }
         let mut subjects = records.iter().flat_map(|record| Subject::relied_on_by(record, image));
         if subjects.any(|subject| self.recent_changes.has_changed_since(&subject, seen)) {
             return Err(RequestError::Late);

@@ -18,9 +18,18 @@ const PAUSE_MAX_MS: i64 = 5 * 60 * 1000;
 /// The time for which a leader keeps tombstones and markers after a follower that is out of sync has got on.
 pub(crate) const DELETIONS_WAIT: Duration = Duration::from_millis(2 * PAUSE_MAX_MS as u64);
 
-/// A copy of a leader's log that began with an empty log and is not in sync yet.
+/// The settings of a compacted topic that matter to its followers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct InitialReplicaCopy {
+pub struct CompactionRules {
+    /// The topic's `delete.retention.ms`.
+    pub delete_retention_ms: i64,
+    /// `true` if a link fills the topic, which copies the gaps of its source.
+    pub is_mirror: bool,
+}
+
+/// A copy of a leader's log that began with an empty log and is not in sync yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct InitialReplicaCopy {
     epoch: LeaderEpoch,
     began: Timestamp,
     advanced: Timestamp,
@@ -30,27 +39,27 @@ pub struct InitialReplicaCopy {
 
 impl InitialReplicaCopy {
     /// Begins a copy at `now`, from the leader of `epoch`.
-    pub fn new(epoch: LeaderEpoch, now: Timestamp) -> InitialReplicaCopy {
+    pub(crate) fn new(epoch: LeaderEpoch, now: Timestamp) -> InitialReplicaCopy {
         InitialReplicaCopy { epoch, began: now, advanced: now, has_paused: false }
     }
 
     /// Returns the copy after it has got more records at `now`.
     #[must_use]
-    pub fn advance(self, now: Timestamp) -> InitialReplicaCopy {
+    pub(crate) fn advance(self, now: Timestamp) -> InitialReplicaCopy {
         let has_paused = self.has_paused || now.0.saturating_sub(self.advanced.0) > PAUSE_MAX_MS;
         InitialReplicaCopy { advanced: now, has_paused, ..self }
     }
 
     /// Returns whether the leader of `epoch` still has all tombstones and markers that the copy needs. Another leader
     /// may have compacted its log much earlier than the one with which the copy began.
-    pub fn may_pass_gaps(self, epoch: LeaderEpoch, delete_retention_ms: i64) -> bool {
+    pub(crate) fn may_pass_gaps(self, epoch: LeaderEpoch, delete_retention_ms: i64) -> bool {
         let is_young = self.advanced.0.saturating_sub(self.began.0) < delete_retention_ms;
         epoch == self.epoch && (is_young || !self.has_paused)
     }
 }
 
 /// Returns whether offsets from `end` on have no record in the batches with these `headers`, up to the last one.
-pub fn has_gap(mut end: Offset, mut headers: impl Iterator<Item = BatchHeader>) -> bool {
+pub(crate) fn has_gap(mut end: Offset, mut headers: impl Iterator<Item = BatchHeader>) -> bool {
     headers.any(|header| {
         let lacks_batches = header.base_offset > std::mem::replace(&mut end, header.next_offset());
         // A compaction removes whole batches, or records within one, which keeps its offsets.

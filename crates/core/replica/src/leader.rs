@@ -1,16 +1,20 @@
 //! The leader of a partition in one leader epoch.
 
+mod isr_alteration;
+mod remote_replica;
+
 use std::time::Duration;
 
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset, invariant};
 use storage::LogPosition;
 
-use crate::follower_progress::{FetchError, Follower, FollowerFetch, FollowerProgress};
-use crate::isr_alteration::{IsrAlteration, IsrAlterationOutcome};
+pub use isr_alteration::{IsrAlteration, IsrAlterationOutcome};
+use remote_replica::RemoteReplica;
+pub use remote_replica::{FetchError, FollowerFetch, FollowerProgress};
 
 /// The state of a partition in the cluster metadata.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PartitionState {
     /// The leader epoch, which rises with each election.
     pub leader_epoch: LeaderEpoch,
@@ -24,15 +28,36 @@ pub struct PartitionState {
     pub isr: Vec<BrokerId>,
 }
 
+impl From<&metadata::Partition> for PartitionState {
+    fn from(partition: &metadata::Partition) -> PartitionState {
+        PartitionState {
+            leader_epoch: partition.leader_epoch,
+            partition_epoch: partition.partition_epoch,
+            replicas: partition.replicas.to_vec(),
+            adding: partition.adding_replicas().to_vec(),
+            isr: partition.isr.to_vec(),
+        }
+    }
+}
+
+/// The rule for the number of replicas that must be in sync before records are committed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MinIsr {
+    /// The topic's `min.insync.replicas`.
+    pub configured: usize,
+    /// `true` if the replicas that a reassignment adds don't raise the number.
+    pub exempts_adding: bool,
+}
+
 /// The leader of a partition in one leader epoch: the progress of its followers, the high watermark and the ISR.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Leader {
     own: BrokerId,
     term: PartitionState,
     /// The end of the log at the beginning of the leader epoch.
     epoch_start: Offset,
     high_watermark: LogPosition,
-    followers: Vec<Follower>,
+    followers: Vec<RemoteReplica>,
     request: Option<PendingIsrAlteration>,
     /// The change of the ISR that the controller has refused in this partition epoch.
     /// A late copy of the request may still pass, so the high watermark waits for the followers that it names.
@@ -41,7 +66,7 @@ pub struct Leader {
 }
 
 /// The wish of a leader that another replica leads, because its own disk is full.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum LeaderResignation {
     /// The leader can write.
     Unneeded,
@@ -52,7 +77,7 @@ enum LeaderResignation {
 }
 
 /// A requested change of the ISR whose result is not known yet.
-#[derive(Debug)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct PendingIsrAlteration {
     alteration: IsrAlteration,
     /// `false` if the request must be sent again.
@@ -71,7 +96,7 @@ impl Leader {
     ) -> Leader {
         invariant!(high_watermark.offset <= end.offset, "a new leader has all records that it takes for committed");
         let followers = term.replicas.iter().filter(|id| **id != own);
-        let followers = followers.map(|id| Follower::new(*id, term.isr.contains(id).then_some(now))).collect();
+        let followers = followers.map(|id| RemoteReplica::new(*id, term.isr.contains(id).then_some(now))).collect();
         Leader {
             own,
             term,
@@ -82,6 +107,11 @@ impl Leader {
             refused_request: None,
             resignation: LeaderResignation::Unneeded,
         }
+    }
+
+    /// Returns the broker of this leader.
+    pub fn own_id(&self) -> BrokerId {
+        self.own
     }
 
     /// Returns the leader epoch in which this leader was elected.
@@ -103,7 +133,7 @@ impl Leader {
         self.followers.retain(|follower| term.replicas.contains(&follower.id));
         for id in term.replicas.iter().filter(|id| **id != self.own) {
             if !self.followers.iter().any(|follower| follower.id == *id) {
-                self.followers.push(Follower::new(*id, None));
+                self.followers.push(RemoteReplica::new(*id, None));
             }
         }
         for follower in &mut self.followers {
@@ -148,7 +178,8 @@ impl Leader {
     pub fn high_watermark(&mut self, own_end: LogPosition, min_in_sync: usize) -> LogPosition {
         // With too few replicas in sync nothing is committed. So those that have left still have all committed records
         // (KIP-966).
-        if self.term.isr.len() >= min_in_sync.min(self.term.replicas.len()) {
+        let has_enough = self.term.isr.len() >= min_in_sync.min(self.term.replicas.len());
+        if has_enough || planted::is(Bug::TooFewReplicasCommit) {
             let counting = self.followers.iter().filter(|follower| self.counts(follower));
             // A follower that has not fetched may have nothing.
             let ends = counting.map(|follower| follower.end.unwrap_or_default());
@@ -162,13 +193,17 @@ impl Leader {
     }
 
     /// Returns whether the high watermark must not pass the end of `follower`.
-    fn counts(&self, follower: &Follower) -> bool {
+    fn counts(&self, follower: &RemoteReplica) -> bool {
         // A follower that is being removed counts until the controller agrees, because it may still be elected.
         self.term.isr.contains(&follower.id)
             // The controller may have accepted the request already, and may then elect this follower (KIP-497).
-            || self.request.as_ref().is_some_and(|request| request.alteration.contains(follower.id))
+            || self.is_proposed(follower.id) && !planted::is(Bug::ProposedFollowersDoNotCount)
             || self.refused_request.as_ref().is_some_and(|request| request.contains(follower.id))
             || !follower.is_late && follower.may_join()
+    }
+
+    fn is_proposed(&self, follower: BrokerId) -> bool {
+        self.request.as_ref().is_some_and(|request| request.alteration.contains(follower))
     }
 
     /// Returns the end of the log at the beginning of the leader epoch. While the high watermark is below it, the
@@ -212,10 +247,10 @@ impl Leader {
     /// Lets the follower `stuck`, which has stopped copying, leave the ISR with the next [`Leader::alteration`], unless
     /// fewer than `min_in_sync` replicas would stay. Returns whether it will leave.
     pub fn give_up_on(&mut self, stuck: BrokerId, min_in_sync: usize) -> bool {
-        let stays = |one: &&Follower| one.id != stuck && !one.is_late && self.term.isr.contains(&one.id);
+        let stays = |one: &&RemoteReplica| one.id != stuck && !one.is_late && self.term.isr.contains(&one.id);
         let can_be_spared = 1 + self.followers.iter().filter(stays).count() >= min_in_sync;
-        let leaves = |one: &&mut Follower| can_be_spared && one.id == stuck && !one.is_late;
-        self.followers.iter_mut().find(leaves).map(Follower::forget_catching_up).is_some()
+        let leaves = |one: &&mut RemoteReplica| can_be_spared && one.id == stuck && !one.is_late;
+        self.followers.iter_mut().find(leaves).map(RemoteReplica::forget_catching_up).is_some()
     }
 
     /// Returns the change of the ISR that the caller must request from the controller now. At most one is in flight.
@@ -326,7 +361,7 @@ impl Leader {
         let joining =
             followers.find(|follower| alteration.contains(follower.id) && !self.term.isr.contains(&follower.id));
         // A request that only removes followers does no harm if it passes later.
-        if resigns || joining.is_some() {
+        if (resigns || joining.is_some()) && !planted::is(Bug::RefusedIsrChangesAreForgotten) {
             self.refused_request = Some(alteration.clone());
         }
         if let Some(follower) = joining {
@@ -339,9 +374,15 @@ impl Leader {
         &self.term.isr
     }
 
-    /// Returns the number of replicas without those that a reassignment adds; at least 1.
-    pub fn established_replicas(&self) -> usize {
-        self.term.replicas.len().saturating_sub(self.term.adding.len()).max(1)
+    /// Returns the number of replicas that must be in sync for this leader to commit records. As in Apache Kafka,
+    /// `min.insync.replicas` never demands more replicas than there are.
+    pub fn required_in_sync(&self, min_isr: MinIsr) -> usize {
+        let replicas = if min_isr.exempts_adding {
+            self.term.replicas.len().saturating_sub(self.term.adding.len()).max(1)
+        } else {
+            self.followers.len() + 1
+        };
+        replicas.min(min_isr.configured)
     }
 
     /// Returns the progress of each follower.
@@ -370,8 +411,8 @@ impl Leader {
     /// Returns the ISR without this leader, if it wants to resign. Waits for the followers that are not late, so that
     /// no record is lost that a producer with `acks=1` takes for safe.
     fn successors(&self, own_end: Offset) -> Option<Vec<BrokerId>> {
-        let in_sync = |follower: &&Follower| self.term.isr.contains(&follower.id) && !follower.is_late;
-        let successors: Vec<&Follower> = self.followers.iter().filter(in_sync).collect();
+        let in_sync = |follower: &&RemoteReplica| self.term.isr.contains(&follower.id) && !follower.is_late;
+        let successors: Vec<&RemoteReplica> = self.followers.iter().filter(in_sync).collect();
         let have_all = successors.iter().all(|follower| follower.end.is_some_and(|end| end.offset >= own_end));
         let can_resign = self.resignation == LeaderResignation::Wanted && have_all && !successors.is_empty();
         can_resign.then(|| successors.iter().map(|follower| follower.id).collect())
@@ -399,7 +440,7 @@ impl Leader {
     /// again. The others then take turns with it.
     fn isr_candidate(&self) -> Option<BrokerId> {
         let needed = self.high_watermark.offset.max(self.epoch_start);
-        let is_ready = |follower: &&Follower| {
+        let is_ready = |follower: &&RemoteReplica| {
             !self.term.isr.contains(&follower.id)
                 && (follower.may_join() && follower.is_copying() || planted::is(Bug::SilentFollowersRejoin))
                 && follower.end.is_some_and(|end| end.offset >= needed)

@@ -1,27 +1,26 @@
-//! The replicas of one partition: the leader decides which records are committed and which replicas are in sync.
+//! The replicas of one partition as state machines: the leader, the follower, and what new metadata mean for them.
 //!
 //! ```text
-//! fetch of a follower ---> Leader::fetched ---> Leader::high_watermark ---> consumers, producers with acks=all
-//!                                |
-//!                                v
-//!                         Leader::alteration ---> controller (AlterPartition) ---> Leader::altered
-//! cluster metadata ----> Leader::update
+//! cluster metadata ---> Assignment ---> Placement, RoleChange ---> Leader::update, Follower::handle_assignment
+//!
+//! Follower::poll_fetch ---> compare_logs ---> Leader::fetched ---> Leader::high_watermark ---> consumers, producers
+//!         ^                      |                   |
+//!         |                      v                   v
+//!    LogChange <--- Follower::handle_*        Leader::alteration ---> controller ---> Leader::altered
 //! ```
 //!
+//! * An [`Assignment`] decides which replicas a node opens and retires, and which role each takes.
 //! * A [`Leader`] exists for one leader epoch. It knows how far each follower has copied the log, computes the high
-//!   watermark, and proposes changes of the ISR (ISR). Only the controller changes that set.
-//! * A follower whose log differs from that of its leader removes the difference: see [`divergence`], [`truncation`]
-//!   and [`OutOfRangeAction`].
-//! * A follower that may have missed tombstones of a compacted log copies it again: see [`has_gap`] and
-//!   [`InitialReplicaCopy`].
+//!   watermark, and proposes changes of the ISR. Only the controller changes that set.
+//! * A [`Follower`] decides what each response of its leader does to the log, and what becomes of removed records.
 //! * A replica that its disk has damaged is patched or copied again, or waits: see [`repair_step`].
 //!
-//! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the
-//! controller they guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas
-//! lose records.
+//! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-320, KIP-497, KIP-841, KIP-903 and KIP-966. Together with
+//! the controller they guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas`
+//! replicas lose records. `tests/search` checks that for every order of events in a small cluster.
 //!
-//! The crate does no I/O and has neither threads nor clocks. The caller passes the time since an arbitrary start, and
-//! holds a lock where several threads use one [`Leader`].
+//! The crate does no I/O and has neither threads nor clocks. The caller passes the time and the facts about the log,
+//! holds a lock where several threads use one value, and carries out the results.
 
 #![forbid(unsafe_code)]
 
@@ -29,18 +28,32 @@
 #[macro_use]
 extern crate testkit;
 
+mod assignment;
 mod compaction_gaps;
 mod divergence;
-mod follower_progress;
-mod isr_alteration;
+mod follower;
 mod leader;
+mod leadership;
+mod log_facts;
 mod repair;
+#[cfg(test)]
+mod testing;
 
-pub use compaction_gaps::{InitialReplicaCopy, has_gap};
-pub use divergence::{EpochEnd, OutOfRangeAction, divergence, truncation};
-pub use follower_progress::{FetchError, FollowerFetch, FollowerProgress};
-pub use isr_alteration::{IsrAlteration, IsrAlterationOutcome};
-pub use leader::{Leader, PartitionState};
+pub use assignment::{
+    Assignment, CurrentRole, FetchChange, LostEnd, Placement, RetireReason, RoleChange, TieredLog, isr_eligible_epoch,
+    needs_reconfiguring,
+};
+pub use compaction_gaps::CompactionRules;
+pub use divergence::{EpochEnd, LogComparison, compare_logs, end_of_epoch};
+pub use follower::{
+    BatchFingerprint, Fate, FetchPosition, FetchedRecords, Follower, FollowerStatus, LeaderDamageAction, LeaderOffsets,
+    LogChange, OldSegments, RecopyCause, RecordsAction, ResponseError, WithdrawalStep,
+};
+pub use leader::{
+    FetchError, FollowerFetch, FollowerProgress, IsrAlteration, IsrAlterationOutcome, Leader, MinIsr, PartitionState,
+};
+pub use leadership::Leadership;
+pub use log_facts::{LogFacts, LogOffsets, recovered_high_watermark};
 pub use repair::{Health, RepairObstacle, RepairStep, ReplicaRoles, lost_in_both, repair_step};
 
 #[cfg(test)]

@@ -16,10 +16,10 @@ use crate::files::Durable;
 use crate::files::{self, checkpoint};
 
 /// The leader epochs of one log, ascending in both epoch and start offset.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct LeaderEpochs(Vec<EpochStart>);
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct LeaderEpochs(Vec<EpochStart>);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct EpochStart {
     pub(crate) epoch: LeaderEpoch,
     pub(crate) start_offset: Offset,
@@ -59,7 +59,7 @@ impl LeaderEpochs {
 
     /// Returns the leader epoch of the record at `offset`, or [`LeaderEpoch::NONE`] if the offset is below all known
     /// epochs.
-    pub(crate) fn at(&self, offset: Offset) -> LeaderEpoch {
+    pub fn at(&self, offset: Offset) -> LeaderEpoch {
         let after = self.0.partition_point(|start| start.start_offset <= offset);
         after.checked_sub(1).map_or(LeaderEpoch::NONE, |index| self.0[index].epoch)
     }
@@ -71,7 +71,7 @@ impl LeaderEpochs {
     /// Notes that the batch at `offset` has the leader epoch `epoch`. Returns whether the epoch is new in this log.
     ///
     /// Removes the epochs that begin at or above `offset`: they were noted for batches that were never written.
-    pub(crate) fn assign(&mut self, epoch: LeaderEpoch, offset: Offset) -> bool {
+    pub fn assign(&mut self, epoch: LeaderEpoch, offset: Offset) -> bool {
         if epoch <= self.latest() {
             return false;
         }
@@ -101,7 +101,7 @@ impl LeaderEpochs {
     /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch in a
     /// log that ends at `log_end_offset` (KIP-101, KIP-279; Kafka's `LeaderEpochFileCache.endOffsetFor`). An epoch
     /// below all epochs of the log ends where the log begins. Returns `None` if `epoch` is above all epochs of the log.
-    pub(crate) fn end_of(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> Option<(LeaderEpoch, Offset)> {
+    pub fn end_of(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> Option<(LeaderEpoch, Offset)> {
         if epoch == LeaderEpoch::NONE {
             return None;
         }
@@ -112,6 +112,12 @@ impl LeaderEpochs {
             // Only the latest epoch ends with the log. For a newer one Kafka has no answer either.
             None => floor.filter(|floor| *floor == epoch).map(|floor| (floor, log_end_offset)),
         }
+    }
+
+    /// Returns the result of [`LeaderEpochs::end_of`], or the latest epoch with the end of the log if `epoch` is above
+    /// all epochs of the log. Returns `None` if the log has no epochs.
+    pub fn end_of_nearest(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> Option<(LeaderEpoch, Offset)> {
+        self.end_of(epoch, log_end_offset).or_else(|| self.end_of(self.latest(), log_end_offset))
     }
 
     fn is_ascending(&self) -> bool {

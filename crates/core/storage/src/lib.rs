@@ -88,6 +88,7 @@ pub use compaction::{
 pub use config_types::log::{CompactionSettings, LogConfig};
 pub use files::open_files::ReadMode;
 pub use key_search::{KeySearch, LastRecords};
+pub use leader_epochs::LeaderEpochs;
 pub use log::bulk_operations::{LogLoadProgress, NewLog};
 pub use log::{
     AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EarlierSegment, EndTransactionError,

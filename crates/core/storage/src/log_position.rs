@@ -6,7 +6,7 @@ use record::Offset;
 use record::sync::{AtomicI64, AtomicU32, AtomicU64};
 
 /// A position between two batches of a log.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct LogPosition {
     /// The offset of the next record after this position.
     pub offset: Offset,

@@ -9,6 +9,7 @@ pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;
 
+use record::planted::{self, Bug};
 use record::{BatchHeader, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker};
 
 use crate::transactions::{StaleMarkerError, TransactionEnd};
@@ -199,6 +200,7 @@ impl ProducerStates {
         // Another leader may have other records at the offsets that the coordinator has seen.
         if let (Some(seen), Some(start)) = (end.seen_end, producer.transaction_start)
             && (seen.leader_epoch != leader_epoch || start >= seen.offset)
+            && !planted::is(Bug::LateMarkersCount)
         {
             return Err(StaleMarkerError::Late { producer_id });
         }

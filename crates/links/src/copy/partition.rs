@@ -195,7 +195,7 @@ impl PartitionCopy {
         }
         let seen = self.progress.lock().complete_at.map_or(i64::MAX, |at| age_ms(Some(at)));
         let behind_ms = now.0.saturating_sub(tombstones_ms(link, &self.led.mirror)).min(seen);
-        if behind_ms < self.led.log.upkeep().compaction_rules().delete_retention_ms {
+        if behind_ms < self.led.log.compaction_rules().delete_retention_ms {
             Compaction::KeepsTombstones
         } else {
             Compaction::MayHaveRemovedTombstones
@@ -309,12 +309,12 @@ fn append(
     batches: &mut [u8],
     now: Timestamp,
 ) -> Result<AckCondition, LinkError> {
-    match log.importing().append_mirrored(offsets.start, batches, now) {
+    match log.append_mirrored(offsets.start, batches, now) {
         Ok((end, safe_at)) if end == offsets.end => Ok(safe_at),
         Ok(_) => Err(LinkError::new("the mirror's log has changed since the fetch")),
         Err(error) => {
             if let RestoreError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) = error {
-                log.leading().needs_successor();
+                log.needs_successor();
             }
             Err(restore_failure(&error).into())
         }

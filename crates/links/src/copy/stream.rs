@@ -79,7 +79,7 @@ impl Stream {
                 (0..self.partitions.len()).for_each(|at| self.fail(at, error.clone().into()));
                 self.copier.source.reread_profile();
                 // The mirrors may have the last copy now, and a failover would have to wait for this sync.
-                self.partitions.iter().for_each(|one| one.led.log.importing().request_mirror_sync());
+                self.partitions.iter().for_each(|one| one.led.log.request_mirror_sync());
             }
             let source = &self.copier.source;
             // After a failure the next cursor finds the same accident.

@@ -64,11 +64,7 @@ impl Node {
     /// Returns whether another node may have taken over `partition` unnoticed: this one has no lease, and the followers
     /// have not confirmed it.
     pub fn may_have_successor(&self, partition: &Arc<Partition>) -> bool {
-        self.cluster
-            .peers
-            .lease()
-            .lacking_at(&self.clock)
-            .is_some_and(|now| !partition.leading().is_confirmed_leader(now))
+        self.cluster.peers.lease().lacking_at(&self.clock).is_some_and(|now| !partition.is_confirmed_leader(now))
     }
 
     /// Returns the latest view of the cluster: the metadata and the open partitions.

@@ -12,7 +12,6 @@
 //! | `simulated/frames.rs`, `simulated/follower_fetch.rs` | their requests and responses |
 //! | `simulated/log_writes.rs` | the work of transaction coordinators and of the cleaner |
 //! | `simulated/follower.rs` | copies partitions from their leaders |
-//! | `simulated/topic_copies.rs` | the kept and staged logs of forks and undeletes |
 //! | `simulated/tests.rs` | tests that interleave the threads of the data path |
 
 mod follower;
@@ -25,7 +24,6 @@ mod replicas;
 mod startup;
 #[cfg(test)]
 mod tests;
-mod topic_copies;
 
 pub use crate::start::bootstrap_decision::{BootstrapStep, NO_ANSWER, SeedNodeState, StoredClusterMembership};
 pub use controller_runtime::membership::join_decision::ClusterJoinError;
@@ -37,7 +35,6 @@ pub use replica_runtime::maintenance::scrubber::{ScrubProgress, Scrubber};
 pub use replica_runtime::partition::{Partition, SalvageOrder, SalvageOutcome};
 pub use replica_runtime::remote_store::RemoteStore;
 pub use replica_runtime::replica_fetcher::PartitionKey;
-pub use replicas::{SimulatedConnection, SimulatedListener, SimulatedReplicas};
+pub use replicas::{SimulatedBrokerOptions, SimulatedConnection, SimulatedListener, SimulatedReplicas};
 pub use startup::{AdmittedNodes, ClusterJoinRequest, SimulatedStartedNode, SimulatedStartingNode};
 pub use tier_runtime::{CleanupStep, Tiering};
-pub use topic_copies::SimulatedTopicCopies;

@@ -105,7 +105,7 @@ impl OffsetComparison {
         let answer = |query: &EpochQuery| {
             let partition = view.topic_by_id(query.topic)?.open_partition(query.index)?;
             partition.check_leader(query.leader_epoch).ok()?;
-            Some((*query, partition.end_of_epoch(query.epoch).ok()??.1))
+            Some((*query, partition.end_of_epoch(query.epoch).ok()??.end))
         };
         queries.iter().filter_map(answer).collect()
     }

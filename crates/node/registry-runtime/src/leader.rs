@@ -335,7 +335,7 @@ impl Leader {
             Ok(None) => Ok(Appended::Outdated),
             Err(error) => {
                 if let PartitionAppendError::Log(AppendError::StorageFull) = error {
-                    self.partition.leading().needs_successor();
+                    self.partition.needs_successor();
                 }
                 Err(append_failure(&error))
             }

@@ -178,7 +178,7 @@ pub fn confirm_state(node: &Node, leader: &Leader, verdict: &Verdict) -> Result<
         return Err(not_leader());
     }
     let may_have_successor =
-        || leader.partition().leading().in_sync_count().is_some() && !node.cluster.peers.lease().is_held(&node.clock);
+        || leader.partition().in_sync_count().is_some() && !node.cluster.peers.lease().is_held(&node.clock);
     match verdict.denies_existence && may_have_successor() {
         true => Err(unavailable("the broker has lost contact with the controllers, and may lack the latest schemas")),
         false => Ok(()),

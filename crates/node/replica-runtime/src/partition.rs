@@ -1,7 +1,9 @@
 //! One partition of which this node has a replica: its log, its high watermark, and the requests that wait for either.
 //!
-//! The partition stays the same object while its leader changes. Only the leader takes records from producers. All work
-//! but that of clients goes through one of the `roles`.
+//! The partition stays the same object while its leader changes. Only the leader takes records from producers.
+//!
+//! Crate `replica` decides on replication. `apply` carries out its decisions on new metadata, `follower` those on the
+//! responses of a leader, and `leader` those on fetches and the ISR.
 //!
 //! With a single replica, the high watermark is an end of the log. With several, the partition has a `replication`
 //! state, too.
@@ -9,46 +11,43 @@
 //! Event loops share a partition behind an `Arc`. An append holds the lock of the log (`log_lock`), never across an
 //! `await`; readers take no lock. A flush syncs without that lock, on a thread of the [`FlushQueue`].
 //!
-//! The order of locks is: `syncing`, the log, the leader's state in `replication`.
+//! The order of locks is: that of syncs in `flusher`, the log with the follower, the leader in `replication`.
 
 mod ack_point;
 mod acknowledgement;
+mod apply;
 mod changed_partitions;
 mod conditional_append;
 mod errors;
 mod flush_queue;
-mod flushing;
+mod flusher;
 mod follower;
-mod hosting;
 mod isr_change_queue;
 mod leader;
 mod leadership;
 mod log_bounds;
 mod log_lock;
+mod maintenance;
 mod mirror;
 mod offset_waiters;
+mod published;
 mod reads;
 mod replication;
 mod restore;
-mod roles;
+mod retirement;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod tiered_replica;
 mod tiering;
 mod transactions;
-mod upkeep;
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
-use arc_swap::{ArcSwap, ArcSwapOption};
-use config::TopicConfig;
 use config::topic::CleanupPolicy;
-use metrics::page_cache::PageCacheBytesGauge;
 use metrics::partition_traffic::PartitionTraffic;
-use record::sync::{AtomicBool, AtomicI64, AtomicU64, Mutex};
 use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId, invariant};
-use storage::{ActiveProducer, AppendOutcomes, Log, LogConfig, LogDir, LogPosition, LogReader};
+use replica::Leadership;
+use storage::{ActiveProducer, AppendOutcomes, Log, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;
 
 use crate::wake_signal::WakeSignal;
@@ -56,86 +55,45 @@ pub use ack_point::AckCondition;
 pub use acknowledgement::AckWaiter;
 pub use changed_partitions::{ChangedPartitions, PartitionChangeKind};
 pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
-use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
-pub use flushing::FlushHold;
-pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, RemovedSegmentFiles, Truncation};
+pub use flusher::FlushHold;
+use flusher::Flusher;
+pub use follower::{FollowerAppendError, RemovedSegmentFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
-use leadership::{Leadership, SharedLeadership};
 use log_lock::LogLock;
 pub use log_lock::OutOfServiceLog;
+use maintenance::Maintenance;
+pub use maintenance::{ErasureState, SalvageOrder, SalvageOutcome};
 pub use offset_waiters::{OffsetWaiterId, Waiters};
+pub use published::TopicSettings;
+use published::{PublishedRole, PublishedSettings};
 pub use reads::{DOWNLOAD_POLL, until_downloaded};
 use replication::ReplicationState;
 pub use restore::{RestoreError, RestoredBatches};
-pub use roles::{Following, Hosting, Importing, Leading, Tiering, Upkeep};
 pub use tiered_replica::{RemoteRecords, TierWork, TieredReplica};
-use upkeep::CleanerState;
-pub(crate) use upkeep::SalvageJob;
-pub use upkeep::{ErasureState, SalvageOrder, SalvageOutcome};
+use tiering::RemoteTier;
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {
     index: PartitionIndex,
     topic_id: TopicId,
-    /// The leader epoch, and whether this node leads the partition. It changes only while `log` is locked.
-    leadership: SharedLeadership,
-    /// The latest leader epoch in the log when it was opened.
-    opened_epoch: AtomicI64,
-    /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
-    replication: OnceLock<Box<ReplicationState>>,
-    /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
-    exempts_adding: AtomicBool,
-    /// `true` while a reassignment adds the replica of this node, and the replica is not in sync.
-    is_being_added: AtomicBool,
-    /// `true` while this node leads the partition only as far as its own metadata know.
-    may_be_replaced: AtomicBool,
-    /// The time until which the followers have confirmed this leader, in milliseconds on the monotonic clock.
-    confirmed_until_ms: AtomicU64,
-    /// The queue of partitions whose ISR should change.
-    alterations: IsrChangeQueue<Partition>,
-    settings: ArcSwap<TopicSettings>,
-    /// A copy of the setting that each fetch request checks. It changes only while `log` is locked.
-    is_being_restored: AtomicBool,
-    /// `true` while a restore or a link chooses the offsets of the log. It changes only while `log` is locked.
-    has_given_offsets: AtomicBool,
+    role: PublishedRole,
+    settings: PublishedSettings,
     log: LogLock,
     reader: LogReader,
-    tiered: ArcSwapOption<TieredReplica>,
-    /// A copy of the start in `tiered`, which each response has; `i64::MAX` unless the partition is tiered.
-    remote_start: AtomicI64,
     dir: Arc<LogDir>,
+    /// The followers' progress and the high watermark. It is missing as long as the partition has had no other replica.
+    replication: OnceLock<Box<ReplicationState>>,
+    /// The queue of partitions whose ISR should change.
+    alterations: IsrChangeQueue<Partition>,
     /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach
     /// all replicas in sync.
     fetch_waiters: Waiters,
-    /// The produce requests and the requests to coordinators that wait until their records are on disk.
-    flush_waiters: Waiters,
-    flush_queue: FlushQueue<Partition>,
-    flush_state: FlushState,
-    /// The lock that is held while the log's files are synced. The kernel reports a write error to one sync only, so a
-    /// second sync at the same time could miss it and call the records durable.
-    syncing: Mutex<()>,
-    /// The log end offset of the partition at its latest failed flush. Records below this offset that were not on disk
-    /// then can never count as durable.
-    flush_failed_below: AtomicI64,
-    /// The number of times that records were removed from the end of the log, because the leader doesn't have them.
-    truncations: AtomicU64,
-    /// The lowest offset that a producer may get; 0 unless the topic was a mirror.
-    offset_floor: AtomicI64,
+    flusher: Flusher,
+    remote: RemoteTier,
+    maintenance: Maintenance,
     traffic: PartitionTraffic,
-    cached_bytes: PageCacheBytesGauge,
-    cleaning: CleanerState,
-    /// An operator's order, until the scrubber takes it.
-    salvage: Mutex<Option<Box<SalvageJob>>>,
-    /// The signal that wakes the scrubber.
-    scrubber: Arc<WakeSignal>,
-}
-
-/// The settings of a topic that apply now. All of its partitions share them.
-pub struct TopicSettings {
-    topic: TopicConfig,
-    log: Arc<LogConfig>,
 }
 
 /// The end up to which a client reads a partition.
@@ -149,30 +107,8 @@ pub enum ReadUpperBound {
     LogEnd,
 }
 
-impl TopicSettings {
-    /// Creates the settings of a topic's partitions and logs from the configuration of the topic.
-    pub fn new(mut topic: TopicConfig) -> Arc<TopicSettings> {
-        if topic.is_being_restored {
-            // Nothing may leave a log before it is whole, and followers must not take its gaps for missed tombstones.
-            topic.cleanup = CleanupPolicy { deletes: false, compacts: false };
-        }
-        // A broker's default policy may compact, which the controller can't refuse for a topic that exists.
-        topic.cleanup.compacts &= !topic.tiering.is_enabled;
-        Arc::new(TopicSettings { log: topic.log_config().into(), topic })
-    }
-
-    /// Returns the settings that the topic's logs need, such as the sizes of segments.
-    pub fn log(&self) -> &Arc<LogConfig> {
-        &self.log
-    }
-
-    fn has_given_offsets(&self) -> bool {
-        self.topic.is_being_restored || self.topic.mirror.is_some()
-    }
-}
-
 impl Partition {
-    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Hosting::follow`]
+    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Partition::apply_assignment`]
     /// has applied its metadata.
     pub fn new(
         index: PartitionIndex,
@@ -187,35 +123,18 @@ impl Partition {
         Partition {
             index,
             topic_id,
-            leadership: SharedLeadership::default(),
-            opened_epoch: AtomicI64::new(log.latest_epoch().0.into()),
-            replication: OnceLock::new(),
-            exempts_adding: AtomicBool::new(false),
-            is_being_added: AtomicBool::new(false),
-            may_be_replaced: AtomicBool::new(false),
-            confirmed_until_ms: AtomicU64::new(0),
-            alterations,
-            is_being_restored: AtomicBool::new(settings.topic.is_being_restored),
-            has_given_offsets: AtomicBool::new(settings.has_given_offsets()),
-            settings: ArcSwap::new(settings),
+            role: PublishedRole::new(log.latest_epoch()),
+            settings: PublishedSettings::new(settings),
             reader: log.reader(),
-            tiered: ArcSwapOption::empty(),
-            remote_start: AtomicI64::new(i64::MAX),
             dir: Arc::clone(log.dir()),
             log: LogLock::new(log),
+            replication: OnceLock::new(),
+            alterations,
             fetch_waiters: Waiters::default(),
-            flush_waiters: Waiters::default(),
-            flush_queue,
-            flush_state: FlushState::default(),
-            syncing: Mutex::new(()),
-            flush_failed_below: AtomicI64::new(i64::MIN),
-            truncations: AtomicU64::new(0),
-            offset_floor: AtomicI64::new(0),
+            flusher: Flusher::new(flush_queue),
+            remote: RemoteTier::default(),
+            maintenance: Maintenance::new(scrubber),
             traffic: PartitionTraffic::default(),
-            cached_bytes: PageCacheBytesGauge::default(),
-            cleaning: CleanerState::default(),
-            salvage: Mutex::new(None),
-            scrubber,
         }
     }
 
@@ -231,23 +150,23 @@ impl Partition {
 
     /// Returns the partition's present leader epoch.
     pub fn leader_epoch(&self) -> LeaderEpoch {
-        self.leadership.load().epoch
+        self.role.leadership().epoch
     }
 
     /// Returns the present tenure, which changes when this node begins or ceases to lead the partition.
     pub fn tenure(&self) -> LeadershipTenure {
-        self.leadership.tenure()
+        self.role.tenure()
     }
 
     /// Returns whether this node leads the partition, so that clients may write to it and read from it.
     pub fn is_led_here(&self) -> bool {
-        self.leadership.load().is_here
+        self.role.leadership().is_here
     }
 
     /// Returns whether another node may lead the partition although this one hasn't been told. Clients are sent away
     /// then, and followers are still served.
     pub fn may_be_replaced(&self) -> bool {
-        self.may_be_replaced.load(Ordering::Relaxed)
+        self.role.may_be_replaced()
     }
 
     /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1
@@ -257,9 +176,7 @@ impl Partition {
     /// FENCED_LEADER_EPOCH when the client's metadata is older than the broker's, UNKNOWN_LEADER_EPOCH when it is
     /// newer, and NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none.
     pub fn check_leader(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
-        let leadership = self.leadership.load();
-        leadership.check_epoch(known)?;
-        leadership.is_here.then_some(()).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
+        self.role.leadership().check_leader(known)
     }
 
     /// Checks that the partition is in the leader epoch that a client knows, whoever leads it. An epoch of -1 matches
@@ -268,7 +185,7 @@ impl Partition {
     /// # Errors
     /// FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH, as for [`Partition::check_leader`].
     pub fn check_epoch(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
-        self.leadership.load().check_epoch(known)
+        self.role.leadership().check_epoch(known)
     }
 
     /// Returns the policies of the topic's `cleanup.policy`.
@@ -322,9 +239,9 @@ impl Partition {
     ) -> Result<AckCondition, PartitionAppendError> {
         let decided = outcomes.len();
         let (appended, tenure) = self.log.with(|log| {
-            // Loaded under the lock of the log, which `follow` holds too, so that no batch gets an epoch that has
+            // Loaded under the lock of the log, which a new role needs too, so that no batch gets an epoch that has
             // ended.
-            let Leadership { epoch, is_here } = self.leadership.load();
+            let Leadership { epoch, is_here } = self.role.leadership();
             if !is_here {
                 return Err(PartitionAppendError::NotLeader);
             }
@@ -333,7 +250,7 @@ impl Partition {
             let appended = log.append(batches, epoch, now, outcomes);
             self.traffic.appended(batches, outcomes[decided..].iter().map(storage::AppendOutcome::is_appended));
             // Also under the lock: the tenure must be the one in which the batches were written.
-            Ok((appended, self.leadership.tenure()))
+            Ok((appended, self.role.tenure()))
         })??;
         // Without the lock, and before the error is returned: some batches may have been written.
         self.log_has_grown();
@@ -345,7 +262,7 @@ impl Partition {
     /// Returns the state that the partition must reach before a client may learn of its present records. Requests a
     /// flush if one is needed for that.
     pub fn ack_point(self: &Arc<Self>) -> AckCondition {
-        self.ack_point_in(self.leadership.tenure())
+        self.ack_point_in(self.role.tenure())
     }
 
     fn ack_point_in(self: &Arc<Self>, tenure: LeadershipTenure) -> AckCondition {
@@ -353,16 +270,11 @@ impl Partition {
         let durable = self.settings.load().log.durable_before_ack(end);
         let needs_flush = durable > self.reader.durable_end().offset;
         if needs_flush {
-            self.flush_queue.add(self);
+            self.request_flush();
         }
         invariant!(durable <= end, "an acknowledgement waits only for records that the log has");
         // During a flush, an only replica may get a follower that is in sync without these records.
         AckCondition { durable, committed: (needs_flush || self.replication.get().is_some()).then_some(end), tenure }
-    }
-
-    /// Returns the time for a batch that the partition writes by itself.
-    fn now(&self) -> Timestamp {
-        Timestamp(self.flush_queue.clock().stamp_ms())
     }
 
     /// Returns the high watermark, the first offset that consumers may not read yet. A single replica decides alone:
@@ -386,7 +298,7 @@ impl Partition {
 
     /// Returns the first offset of the partition, on this disk or in tiered storage.
     pub fn log_start_offset(&self) -> Offset {
-        self.reader.log_start_offset().min(Offset(self.remote_start.load(Ordering::Acquire)))
+        self.reader.log_start_offset().min(self.remote.start())
     }
 
     /// Returns the reader of the partition's local log. It reads up to the log end; for consumers, the caller must stop
@@ -436,7 +348,7 @@ impl Partition {
 
     fn wake_all(&self) {
         self.wake_fetches();
-        self.flush_waiters.notify_all();
+        self.flusher.waiters().notify_all();
         if let Some(replication) = self.replication.get() {
             replication.start_waiters.notify_all();
         }
@@ -464,12 +376,6 @@ impl Partition {
     /// Returns whether the partition serves clients: it is in service, and this node leads it.
     pub fn is_served(&self) -> bool {
         !self.is_retired() && self.is_led_here()
-    }
-}
-
-impl AsRef<FlushState> for Partition {
-    fn as_ref(&self) -> &FlushState {
-        &self.flush_state
     }
 }
 

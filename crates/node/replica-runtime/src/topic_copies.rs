@@ -40,7 +40,7 @@ impl TopicCopies {
     /// afterwards shares nearly all bytes. A segment that can't be sealed is copied instead.
     pub fn seal(&self, view: &View, source: TopicId) {
         for partition in view.topic_by_id(source).into_iter().flat_map(|topic| topic.open_partitions()) {
-            let _ = partition.upkeep().seal();
+            let _ = partition.seal();
         }
     }
 
@@ -129,7 +129,7 @@ impl TopicCopies {
         let live = view.topic_by_id(source).and_then(|topic| topic.open_partition(target.index));
         // A segment with later records is copied anyway, and so is one that can't be sealed.
         if let Some(partition) = live.filter(|partition| partition.reader().end().offset <= prefix.end) {
-            let _ = partition.upkeep().seal();
+            let _ = partition.seal();
         }
         for _ in 0..ATTEMPTS {
             match self.source(view, source, target.index)?.stage(target, prefix, self.clock.monotonic()) {
@@ -148,7 +148,7 @@ impl TopicCopies {
             if topic.is_offline(index) {
                 return Err(KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, "the log is missing, or can't be opened"));
             }
-            return topic.replica(index)?.upkeep().copy_source().map_err(|error| append_failure(&error));
+            return topic.replica(index)?.copy_source().map_err(|error| append_failure(&error));
         }
         let kept = self.dirs.working().find_map(|(_, dir)| dir.open_kept(topic, index).transpose());
         let missing = "the broker keeps no log of the partition: it is a stray (see `ottla doctor`), or is gone, \

@@ -61,7 +61,7 @@ impl Tiering {
             return;
         };
         tiered.work().due_at = self.store.clock.monotonic().saturating_add(self.store.settings().interval);
-        partition.tiering().note_remote_records();
+        partition.note_remote_records();
         let result = Round::new(self, partition, &tiered).and_then(Round::run);
         let result = result.map_err(|error| tiered.records().manifest.explain(error));
         let result = match (self.is_stuck(&tiered), result) {
@@ -107,9 +107,9 @@ impl<'a> Round<'a> {
     ) -> Result<Round<'a>, TierError> {
         let store = tiering.store.objects().map_err(|_| TierError::Interrupted)?;
         let objects = PartitionObjects { store, place: tiered.place };
-        let (epoch, leads) = partition.tiering().elected(tiered);
+        let (epoch, leads) = partition.elected(tiered);
         let is_urgent = is_urgent(partition, tiered);
-        let (settings, stored) = (partition.tiering().tiering_settings(), StoredManifest::default());
+        let (settings, stored) = (partition.tiering_settings(), StoredManifest::default());
         Ok(Round {
             tiering,
             partition,
@@ -202,8 +202,8 @@ impl<'a> Round<'a> {
     /// Ends the round if the partition is no longer as the round has found it.
     fn check_role(&self) -> Step {
         let Round { partition, tiered, .. } = self;
-        let is_same = partition.leader_epoch() == self.epoch && partition.tiering().tiering_settings() == self.settings;
-        if is_same && !partition.is_retired() && partition.tiering().has_remote_log_of(tiered) {
+        let is_same = partition.leader_epoch() == self.epoch && partition.tiering_settings() == self.settings;
+        if is_same && !partition.is_retired() && partition.has_remote_log_of(tiered) {
             Ok(())
         } else {
             Err(TierError::Interrupted)
@@ -218,11 +218,8 @@ impl<'a> Round<'a> {
     fn discard(&self, files: Vec<PathBuf>) {
         // Responses on their way may still read the segments, but a short disk needs its room more.
         let is_low = self.partition.dir().is_low_on_space().unwrap_or(false);
-        let due = self.monotonic().saturating_add(if is_low {
-            Duration::ZERO
-        } else {
-            self.partition.upkeep().file_delete_delay()
-        });
+        let due =
+            self.monotonic().saturating_add(if is_low { Duration::ZERO } else { self.partition.file_delete_delay() });
         files.into_iter().for_each(|path| self.tiering.trash.add(path, due));
         if is_low {
             self.tiering.trash.remove_due(due);

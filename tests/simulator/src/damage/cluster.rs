@@ -129,8 +129,8 @@ impl Cluster {
             return Ok(());
         }
         self.controller.register(id);
-        let mut broker = Broker::new(id, &node.disk, Clock::sim(self.clock.clone())).map_err(Violation::unexpected)?;
-        broker.open(&self.controller).map_err(Violation::unexpected)?;
+        let clock = Clock::sim(self.clock.clone());
+        let broker = Broker::start(id, &node.disk, clock, &self.controller, None).map_err(Violation::unexpected)?;
         let listeners = Arc::downgrade(&self.listeners);
         let exchange = move |to, frame: &[u8]| {
             let listener = listeners.upgrade()?.lock().expect("there is one thread").get(&to)?.clone();
@@ -147,7 +147,7 @@ impl Cluster {
         let Some(Process { broker, .. }) = self.nodes.get_mut(&id).and_then(|node| node.process.as_mut()) else {
             return Ok(());
         };
-        let is_withdrawn = broker.partition().is_some_and(|replica| replica.following().is_withdrawn());
+        let is_withdrawn = broker.partition().is_some_and(|replica| replica.follower_status().is_withdrawn());
         if is_withdrawn {
             self.report.count("tick with a withdrawn replica");
         }

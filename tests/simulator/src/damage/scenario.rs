@@ -120,7 +120,7 @@ fn lose_batch_everywhere(cluster: &mut Cluster, scrubs: bool) -> Check {
 fn salvage(cluster: &mut Cluster, id: BrokerId, order: &SalvageOrder) -> Result<SalvageOutcome, Violation> {
     for _ in 0..RECOVERY {
         let replica = cluster.in_sync(id).ok_or_else(|| Violation(format!("node {id} has left the ISR")))?;
-        let outcome = pin!(replica.upkeep().order_salvage(order.clone()));
+        let outcome = pin!(replica.order_salvage(order.clone()));
         cluster.run(1)?;
         match outcome.poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Pending | Poll::Ready(SalvageOutcome::Busy(_)) => {}

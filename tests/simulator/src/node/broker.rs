@@ -12,7 +12,7 @@ use observer::{
     BrokerLifecycleAction, BrokerLifecycleOutcome, BrokerLifecycleResponse, BrokerLifecycleStateMachine,
     BrokerLifecycleTimeouts, Registration,
 };
-use record::BrokerId;
+use record::{BrokerId, Uuid};
 
 use super::hosted_logs::HostedLogs;
 use super::process_exit::ProcessExit;
@@ -112,7 +112,7 @@ impl SimBroker {
         let may_open_logs = self.lifecycle.registration_applied()
             || protocol_rules::is_broken(ProtocolRule::LogsAreJudgedAfterTheOwnRegistration);
         if self.is_behind && may_open_logs {
-            self.logs.follow(&self.image, history)?;
+            self.logs.follow(&self.image, self.incarnation_for_logs(), history)?;
             self.lifecycle.logs_opened();
             self.is_behind = false;
         }
@@ -154,6 +154,16 @@ impl SimBroker {
             None => self.lifecycle.received(BrokerLifecycleResponse::Nothing, now),
         }
         Ok(())
+    }
+
+    /// Returns the id of the process whose registration the metadata must have before the logs open.
+    fn incarnation_for_logs(&self) -> Uuid {
+        match self.image.broker(self.id()) {
+            Some(any) if protocol_rules::is_broken(ProtocolRule::LogsAreJudgedAfterTheOwnRegistration) => {
+                any.incarnation
+            }
+            _ => self.registration.incarnation,
+        }
     }
 
     /// Passes the response to a request of this broker to its lifecycle.

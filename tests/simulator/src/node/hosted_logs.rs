@@ -1,4 +1,4 @@
-//! The logs of one broker: opened, created and set aside as the cluster metadata demand.
+//! The logs of one broker, and what the checks know about them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -6,36 +6,32 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::{
-    PartitionKey, SimulatedReplicas, SimulatedTopicCopies, UnacknowledgedMarker, confirm_transaction, frames,
+    PartitionKey, SimulatedBrokerOptions, SimulatedReplicas, UnacknowledgedMarker, confirm_transaction, frames,
 };
 use host::{Clock, Disk, SimClock};
-use metadata::{Image, Topic};
+use metadata::Image;
 use record::{
     BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, ProducerId,
     Timestamp, TransactionMarker, TransactionResult, Uuid,
 };
-use storage::{LastShutdown, LeftoverPartitionDirKind, Log, LogDir, ReadOptions, TransactionEnd};
+use storage::{LogDir, ReadOptions, TransactionEnd};
 
 use super::process_exit::ProcessExit;
 use crate::invariants::metadata_history::MetadataHistory;
 use crate::invariants::watched_replica::WatchedReplica;
 use crate::network::packet::{KeyedRecord, NewRecord, RecordContent};
 use crate::protocol_rules::{self, ProtocolRule};
-use crate::topic_settings::{MAX_LAG, topic_config};
+use crate::topic_settings::{MAX_LAG, topic_defaults};
 
 /// The open logs of a broker.
 pub(crate) struct HostedLogs {
     pub(crate) id: BrokerId,
     dir: Arc<LogDir>,
-    stop: LastShutdown,
     pub(crate) replicas: SimulatedReplicas,
-    pub(crate) copies: SimulatedTopicCopies,
     clock: SimClock,
     now: Duration,
-    /// The logs on the disk that are not open yet; `None` until the logs were compared with the cluster metadata.
-    closed: Option<BTreeSet<PartitionKey>>,
-    /// The number of open logs.
-    len: usize,
+    /// The open partitions.
+    open: BTreeSet<PartitionKey>,
     /// The open partitions with several replicas, and what the simulation has seen of them.
     pub(crate) watched: BTreeMap<PartitionKey, WatchedReplica>,
 }
@@ -45,12 +41,18 @@ impl HostedLogs {
         disk.create_dir_all(Path::new(dir))?;
         disk.sync_dir(Path::new("/"))?;
         let dir = Arc::new(LogDir::new(disk.clone(), PathBuf::from(dir)));
-        let stop = dir.session().last_use()?.stop;
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
-        let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
-        let copies = SimulatedTopicCopies::new(id, Arc::clone(&dir), Clock::sim(clock.clone()));
-        Ok(HostedLogs { id, dir, stop, replicas, copies, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
+        let replicas = SimulatedReplicas::new(SimulatedBrokerOptions {
+            id,
+            dir: Arc::clone(&dir),
+            stop: dir.session().last_use()?.stop,
+            clock: Clock::sim(clock.clone()),
+            max_lag: MAX_LAG,
+            topic_defaults: topic_defaults(),
+            store: None,
+        });
+        Ok(HostedLogs { id, dir, replicas, clock, now, open: BTreeSet::new(), watched: BTreeMap::new() })
     }
 
     /// Moves the clock of the replicas to `now`.
@@ -73,47 +75,37 @@ impl HostedLogs {
         if self.dir.failed() { Err(ProcessExit::Crashed("the log directory has failed".to_owned())) } else { Ok(()) }
     }
 
-    /// Makes the open logs those that `image` gives this node.
-    pub(crate) fn follow(&mut self, image: &Arc<Image>, history: &MetadataHistory) -> Result<(), ProcessExit> {
-        // The logs on the disk are compared with the metadata once, at the first image that is in force.
-        let is_first = self.closed.is_none();
-        let mut closed = match self.closed.take() {
-            Some(closed) => closed,
-            None => self.set_strays_aside(image, history)?,
-        };
-        self.copies.follow(image)?;
-        let (dir, stop) = (&self.dir, self.stop);
-        let open = |key: PartitionKey, topic: &str, config| -> Result<Log, ProcessExit> {
-            let name = log_name(topic, key.1);
-            // The log of a fork or an undeleted topic has just got its name.
-            Ok(match closed.remove(&key) || dir.topic_id(&name)? == Some(key.0) {
-                true => Log::open(dir, &name, config, stop)?,
-                false => Log::create(dir, &name, key.0, config)?,
-            })
-        };
-        let deleted = self.replicas.follow(image, topic_config, open)?;
-        if is_first {
-            self.dir.recovery_is_complete()?;
+    /// Lets the broker apply `image` in the process `incarnation`, and checks that it keeps all logs that it needs.
+    pub(crate) fn follow(
+        &mut self,
+        image: &Arc<Image>,
+        incarnation: Uuid,
+        history: &MetadataHistory,
+    ) -> Result<(), ProcessExit> {
+        let was_open = self.replicas.is_open();
+        let before = if was_open { self.open.clone() } else { self.logs_on_disk()? };
+        self.replicas.apply(image, incarnation);
+        self.check()?;
+        self.watch();
+
+        let after = if was_open { self.open.clone() } else { self.logs_on_disk()? };
+        for (topic, index) in before.difference(&after) {
+            history.check_unwanted(self.id, *topic, *index)?;
         }
-        self.closed = Some(closed);
-        for ((topic, index), log) in deleted {
-            history.check_unwanted(self.id, topic, index)?;
-            self.copies.delete(image, topic, log)?;
-        }
-        self.watch(image);
         Ok(())
     }
 
     /// Moves the logs of the partitions that this broker leads to another log directory.
     pub(crate) fn move_logs(&mut self) {
-        self.replicas.move_logs(topic_config);
-        self.watch(&self.replicas.image().clone());
+        self.replicas.move_logs();
+        self.watch();
     }
 
     /// Makes the watched partitions those that are open and have several replicas.
-    fn watch(&mut self, image: &Image) {
+    fn watch(&mut self) {
+        let image = self.replicas.image();
         let mut partitions = self.replicas.partitions();
-        self.len = partitions.len();
+        self.open = partitions.keys().copied().collect();
         let of = |key: &PartitionKey| image.topic_by_id(key.0)?.partition(key.1);
         partitions.retain(|key, _| of(key).is_some_and(|partition| partition.replicas.len() > 1));
         // A partition that was opened again is compared with the committed records from its start.
@@ -126,32 +118,15 @@ impl HostedLogs {
         }
     }
 
-    /// Returns the logs on the disk that belong to partitions of this node, and sets the others aside.
-    fn set_strays_aside(
-        &mut self,
-        image: &Image,
-        history: &MetadataHistory,
-    ) -> Result<BTreeSet<PartitionKey>, ProcessExit> {
-        self.dir.begin_session()?;
-        self.copies.resume(image, self.stop)?;
-        let mut closed = BTreeSet::new();
-        for name in self.dir.root().all_logs()? {
-            let id = self.dir.topic_id(&name)?.unwrap_or_default();
+    /// Returns the partitions whose logs lie on the disk under their own names.
+    fn logs_on_disk(&self) -> Result<BTreeSet<PartitionKey>, ProcessExit> {
+        let mut logs = BTreeSet::new();
+        for name in self.dir.root().logs()? {
             let index = name.rsplit_once('-').and_then(|(_, index)| index.parse().ok());
             let index = PartitionIndex(index.expect("logs have the number of a partition"));
-            let is_wanted = |topic: &Arc<Topic>| {
-                let partition = topic.partition(index);
-                log_name(&topic.name, index) == name
-                    && partition.is_some_and(|partition| partition.replicas.contains(&self.id))
-            };
-            if image.topic_by_id(id).is_some_and(is_wanted) {
-                closed.insert((id, index));
-            } else if id != Uuid::ZERO {
-                history.check_unwanted(self.id, id, index)?;
-                self.dir.set_all_aside(&[&name], LeftoverPartitionDirKind::Stray)?;
-            }
+            logs.extend(self.dir.topic_id(&name)?.map(|id| (id, index)));
         }
-        Ok(closed)
+        Ok(logs)
     }
 
     /// Returns the frame of the request for a record. Confirms its transaction, because there is no coordinator.
@@ -212,32 +187,29 @@ impl HostedLogs {
 
     /// Returns the number of open logs.
     pub(crate) fn len(&self) -> usize {
-        self.len
+        self.open.len()
     }
 
     /// Stores the checkpoints of the log directory, as the broker does every few seconds.
-    pub(crate) fn write_checkpoints(&self) -> Result<(), ProcessExit> {
+    pub(crate) fn write_checkpoints(&mut self) -> Result<(), ProcessExit> {
+        if !self.replicas.is_open() {
+            return Ok(());
+        }
         self.replicas.prepare_checkpoints();
+        self.watch();
         Ok(self.dir.checkpoints().write_checkpoints()?)
     }
 
-    /// Closes all logs and marks the stop as a clean one. `epoch` is that of the broker's registration. A process that
-    /// has not opened its logs yet doesn't know whether they are whole.
-    pub(crate) fn close(self, epoch: Option<i64>) -> Result<(), ProcessExit> {
-        if self.closed.is_none() {
-            return Err(ProcessExit::Stopped);
+    /// Closes all logs. Returns whether the next process will find a clean shutdown. A process that has not opened its
+    /// logs yet doesn't know whether they are whole.
+    pub(crate) fn close(self) -> bool {
+        let was_open = self.replicas.is_open();
+        if was_open {
+            self.replicas.close();
         }
-        self.dir.session().set_broker_epoch(epoch.unwrap_or(-1));
-        let closed = self.dir.close_logs(self.replicas.close(), 1);
-        closed.into_iter().collect::<Result<Vec<()>, _>>()?;
-        // The mark comes last: it promises that every log was closed without an error.
-        Ok(self.dir.mark_clean_shutdown()?)
+        was_open && !self.dir.failed()
     }
 }
 
 /// The time on the clocks of all replicas when the simulation begins.
 const NOW: Timestamp = Timestamp(1_000_000);
-
-fn log_name(topic: &str, index: PartitionIndex) -> String {
-    format!("{topic}-{index}")
-}

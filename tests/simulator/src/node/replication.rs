@@ -1,22 +1,17 @@
 //! The work of a broker that replicates partitions: fetches from their leaders, changes of ISRs, and markers that wait
 //! until all replicas have them.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{FollowerFetchResponse, PartitionKey, UnacknowledgedMarker};
+use broker::simulated::{FollowerFetchResponse, UnacknowledgedMarker};
 use controller::{ControllerResponse, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::{MetadataOp, Reply};
-use record::LeaderEpoch;
-use wire::messages::fetch::FetchRequest;
 
 use super::hosted_logs::HostedLogs;
 use super::process_exit::ProcessExit;
 use super::request_ids::RequestIds;
 use crate::network::packet::{MachineId, Outbox, Packet, Request, Response};
-use crate::protocol_rules;
-use crate::protocol_rules::ProtocolRule;
 
 /// The time after which a request to the controllers without a response counts as lost.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,8 +30,6 @@ pub(crate) struct Replication {
     altering: Option<(u64, Duration)>,
     next_checkpoint: Duration,
     next_compaction: Duration,
-    /// The leader epochs of all partitions, if followers truncate their logs in each new one.
-    epochs: BTreeMap<PartitionKey, LeaderEpoch>,
 }
 
 /// A marker that waits until all replicas in sync have it.
@@ -94,11 +87,7 @@ impl Replication {
         out: &mut Outbox,
     ) -> Result<(), ProcessExit> {
         let now = logs.now();
-        if protocol_rules::is_broken(ProtocolRule::EpochsDecideTruncation) {
-            self.truncate_to_high_watermarks(logs);
-        }
-        for (leader, id, mut request) in logs.replicas.next_fetches(|| request_ids.next()) {
-            spoil(&mut request);
+        for (leader, id, request) in logs.replicas.next_fetches(|| request_ids.next()) {
             let endpoint = logs.replicas.image().broker(leader).and_then(|leader| leader.endpoints.first());
             out.extend(endpoint.map(|at| (MachineId::from(at.port), Packet::Request(id, Request::Replicate(request)))));
         }
@@ -135,33 +124,4 @@ impl Replication {
             is_safe.is_none() && now < waiting.until
         });
     }
-
-    /// Truncates logs to their high watermarks when their leaders change, as Apache Kafka did before KIP-101.
-    fn truncate_to_high_watermarks(&mut self, logs: &HostedLogs) {
-        for (key, watched) in &logs.watched {
-            let (partition, epoch) = (&watched.partition, watched.partition.leader_epoch());
-            if self.epochs.insert(*key, epoch) != Some(epoch) && !partition.is_led_here() {
-                // A log that has nothing above needs no change.
-                let _ = partition.following().realign(
-                    epoch,
-                    partition.log_start_offset(),
-                    partition.high_watermark().offset,
-                );
-            }
-        }
-    }
-}
-
-/// Changes a fetch as a follower would send it that doesn't compare epochs, if that rule is broken.
-fn spoil(request: &mut FetchRequest<'static>) {
-    if !protocol_rules::is_broken(ProtocolRule::EpochsDecideTruncation) {
-        return;
-    }
-    let mut topics: Vec<_> = request.topics.iter().collect();
-    for topic in &mut topics {
-        let mut partitions: Vec<_> = topic.partitions.iter().collect();
-        partitions.iter_mut().for_each(|partition| partition.last_fetched_epoch = -1);
-        topic.partitions = partitions.into();
-    }
-    request.topics = topics.into();
 }

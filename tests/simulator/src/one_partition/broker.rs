@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use broker::simulated::{
-    FollowerFetchResponse, Partition, QUICK_LEASE, SimulatedReplicas, UnacknowledgedMarker, frames,
+    FollowerFetchResponse, Partition, QUICK_LEASE, RemoteStore, SimulatedBrokerOptions, SimulatedReplicas,
+    UnacknowledgedMarker, frames,
 };
 use config::TopicConfig;
 use host::{Clock, Disk, SimDisk};
-use record::{BrokerId, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult};
-use storage::{LastShutdown, Log, LogDir, TransactionEnd};
+use record::{BrokerId, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult, Uuid};
+use storage::{LogDir, TransactionEnd};
 use wire::messages::fetch::FetchRequest;
 
 use super::controller::{Controller, PARTITION};
@@ -29,7 +30,6 @@ pub(crate) struct Broker {
     pub(crate) settings: TopicConfig,
     pub(crate) clock: Clock,
     dir: Arc<LogDir>,
-    stop: LastShutdown,
 }
 
 /// Returns the directory of the partition's log.
@@ -38,21 +38,32 @@ pub(crate) fn log_path() -> PathBuf {
 }
 
 impl Broker {
-    /// Prepares a broker, whose log stays closed until [`Broker::open`].
-    pub(crate) fn new(id: BrokerId, disk: &SimDisk, clock: Clock) -> Outcome<Broker> {
+    /// Starts a broker that `controller` has just registered, and opens its log. `store` is for a tiered topic.
+    pub(crate) fn start(
+        id: BrokerId,
+        disk: &SimDisk,
+        clock: Clock,
+        controller: &Controller,
+        store: Option<RemoteStore>,
+    ) -> Outcome<Broker> {
         let disk = Disk::sim(disk.clone());
         disk.create_dir_all(Path::new(DIR))?;
         disk.sync_dir(Path::new("/"))?;
         let dir = Arc::new(LogDir::new(disk, DIR.into()));
-        let stop = dir.session().last_use()?.stop;
-        let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), clock.clone(), MAX_LAG);
-        Ok(Broker { replicas, settings: TopicConfig::default(), clock, dir, stop })
-    }
+        let settings = controller.settings.clone();
+        let replicas = SimulatedReplicas::new(SimulatedBrokerOptions {
+            id,
+            dir: Arc::clone(&dir),
+            stop: dir.session().last_use()?.stop,
+            clock: clock.clone(),
+            max_lag: MAX_LAG,
+            topic_defaults: settings.clone(),
+            store,
+        });
 
-    pub(crate) fn open(&mut self, controller: &Controller) -> Outcome<()> {
-        self.dir.begin_session()?;
-        self.follow(controller)?;
-        Ok(self.dir.recovery_is_complete()?)
+        let mut broker = Broker { replicas, settings, clock, dir };
+        broker.follow(controller)?;
+        Ok(broker)
     }
 
     pub(crate) fn partition(&self) -> Option<&Arc<Partition>> {
@@ -65,13 +76,13 @@ impl Broker {
             return Ok(());
         }
         self.settings = controller.settings.clone();
-        let open = |(id, _), _: &str, config| -> Outcome<Log> {
-            Ok(match self.dir.has(LOG)? {
-                true => Log::open(&self.dir, LOG, config, self.stop)?,
-                false => Log::create(&self.dir, LOG, id, config)?,
-            })
-        };
-        self.replicas.follow(&controller.image, |_| controller.settings.clone(), open).map(drop)
+        self.replicas.set_topic_defaults(controller.settings.clone());
+        // The registrations of this controller have no ids of processes.
+        self.replicas.apply(&controller.image, Uuid::ZERO);
+        if self.replicas.view().offline_replicas() > 0 {
+            return Err("the log can't be opened".into());
+        }
+        Ok(())
     }
 
     /// Returns the partition if this broker takes itself for its leader. A replaced leader's lease never ends here.
@@ -109,11 +120,11 @@ impl Broker {
     pub(crate) fn maintain(&self) -> Outcome<()> {
         self.replicas.trash().remove_due(self.clock.monotonic());
         let Some(partition) = self.partition() else { return Ok(()) };
-        partition.upkeep().expire_producers(self.now());
+        partition.expire_producers(self.now());
         partition.note_high_watermark();
-        partition.upkeep().update_inventory();
+        partition.update_inventory();
         partition.flush_rolled();
-        self.advance_start(partition, partition.upkeep().mark_expired(Some(self.now()), 0)?)
+        self.advance_start(partition, partition.mark_expired(Some(self.now()), 0)?)
     }
 
     /// Does the work of DeleteRecords.
@@ -124,7 +135,7 @@ impl Broker {
 
     fn advance_start(&self, partition: &Partition, start: Offset) -> Outcome<()> {
         self.dir.checkpoints().write_checkpoints()?;
-        let files = partition.advance_start(start, &partition.upkeep().retention())?;
+        let files = partition.advance_start(start, &partition.retention())?;
         files.into_iter().for_each(|path| self.replicas.trash().add(path, self.clock.monotonic()));
         Ok(())
     }

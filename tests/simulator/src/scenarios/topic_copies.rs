@@ -147,7 +147,7 @@ fn stage_partition(
     let reached = |id: &BrokerId| {
         let is_current = |process: &&Process| process.broker.logs.replicas.image().end() == image.end();
         let process = world.registered(image, *id).filter(is_current).filter(|_| world.rng.below(8) > 0)?;
-        Some((*id, process.broker.logs.copies.sources(), process.broker.logs.replicas.view()))
+        Some((*id, process.broker.logs.replicas.topic_copies(), process.broker.logs.replicas.view()))
     };
     let brokers: Vec<_> = partition.replicas.iter().filter_map(reached).collect();
     let inspected = brokers

@@ -29,12 +29,12 @@ impl Process {
         (clock, rng): (Clock, &Rng),
     ) -> Outcome<Process> {
         let store = Arc::new(FaultyStore::new(Arc::clone(bucket), disk.clone(), Rng::seeded(rng.next_u64())));
-        let (mut broker, mut config) = (Broker::new(id, disk, clock.clone())?, Config::default());
+        let mut config = Config::default();
         (config.tiering.interval, config.tiering.followers_skip_uploaded) = (Duration::from_secs(1), rng.below(2) == 0);
         let remote = RemoteStore::simulated(&config, PLACE.cluster, clock.clone(), Arc::<FaultyStore>::clone(&store));
-        let tiering = Arc::new(broker.replicas.use_store(remote, Rng::seeded(rng.next_u64())));
+        let broker = Broker::start(id, disk, clock.clone(), controller, Some(remote))?;
+        let tiering = Arc::new(broker.replicas.tiering(Rng::seeded(rng.next_u64())));
         tiering.freshness.confirm(clock.monotonic(), clock.monotonic());
-        broker.open(controller)?;
         Ok(Process { broker, tiering, store })
     }
 

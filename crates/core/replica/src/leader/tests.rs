@@ -523,7 +523,7 @@ fn added_replicas_count_as_soon_as_the_controller_may_have_ended_the_reassignmen
         leader.fetched(&fetch(follower, 20, 20), at(1)).unwrap();
         let joining = leader.alteration(Offset(20), &all_may_join, MAX_LAG, at(1)).unwrap();
         leader.altered(&joining, Accepted { isr: ids(isr), partition_epoch });
-        assert_eq!(leader.established_replicas(), established);
+        assert_eq!(leader.required_in_sync(MinIsr { configured: 9, exempts_adding: true }), established);
     }
 }
 

@@ -30,7 +30,6 @@ impl EpochReader {
     /// Returns the largest epoch up to `epoch` with its end offset, in a log that ends at `log_end_offset` (KIP-101,
     /// KIP-279). For an epoch above all epochs of the log that is the latest one. Returns `None` if the log has none.
     pub fn end_of(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> Option<(LeaderEpoch, Offset)> {
-        let epochs = self.0.load();
-        epochs.end_of(epoch, log_end_offset).or_else(|| epochs.end_of(epochs.latest(), log_end_offset))
+        self.0.load().end_of_nearest(epoch, log_end_offset)
     }
 }

@@ -142,6 +142,11 @@ impl Log {
         starts.filter(|(_, start)| *start < self.next_offset)
     }
 
+    /// Returns the leader epochs of the log's records.
+    pub fn epochs(&self) -> &LeaderEpochs {
+        &self.epochs
+    }
+
     /// Changes the settings of the log, from the next append on.
     pub fn set_config(&mut self, config: impl Into<Arc<LogConfig>>) {
         self.config = config.into();
@@ -225,10 +230,6 @@ impl Log {
     /// Returns the name of the log, `<topic>-<partition>`.
     pub fn name(&self) -> &str {
         self.files().name()
-    }
-
-    pub(crate) fn epochs(&self) -> &LeaderEpochs {
-        &self.epochs
     }
 
     pub(crate) fn config(&self) -> &Arc<LogConfig> {

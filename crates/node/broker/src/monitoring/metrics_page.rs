@@ -562,7 +562,7 @@ const SUMMED: [SummedValue; 10] = [
         ("ottla_topic_dirty_bytes", "ottla_partition_dirty_bytes"),
         Gauge,
         "Bytes of the log that could be compacted now and were not yet; 0 if the topic is not compacted.",
-        |one| one.upkeep().cleaning().dirty_bytes().into(),
+        |one| one.cleaning().dirty_bytes().into(),
     ),
 ];
 
@@ -580,7 +580,7 @@ const OFFSETS: [PartitionValue; 5] = [
         "ottla_partition_compacted_timestamp_seconds",
         Gauge,
         "Time of the last compaction of the log, in seconds since the Unix epoch; 0 if there was none since the broker opened the log.",
-        |one| one.upkeep().cleaning().compacted_at().map_or(0, |at| at.0 / 1000).into(),
+        |one| one.cleaning().compacted_at().map_or(0, |at| at.0 / 1000).into(),
     ),
     ("ottla_partition_segments", Gauge, "Number of segments of the log.", |one| one.reader().segment_count() as i128),
 ];
@@ -600,13 +600,12 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
     text.single("ottla_partitions", Gauge, "Number of partitions with a replica on the broker.", partitions);
     text.single("ottla_led_partitions", Gauge, "Number of partitions that the broker leads.", led);
     text.single("ottla_offline_partitions", Gauge, "Number of partitions whose log could not be opened.", offline);
-    let uncleanable =
-        count(|one| matches!(one, HostedPartition::Open(open) if open.upkeep().cleaning().is_uncleanable()));
+    let uncleanable = count(|one| matches!(one, HostedPartition::Open(open) if open.cleaning().is_uncleanable()));
     let help = "Number of partitions whose logs can't be compacted, because a part of them is damaged.";
     text.single("ottla_uncleanable_partitions", Gauge, help, uncleanable);
     text.metric("ottla_partition_uncleanable", Gauge, UNCLEANABLE_HELP);
     for (topic, partition) in topics.iter().flat_map(|topic| topic.open_partitions().map(|one| (&topic.name, one))) {
-        if let Some(reason) = partition.upkeep().cleaning().uncleanable_because() {
+        if let Some(reason) = partition.cleaning().uncleanable_because() {
             text.series(&[("topic", topic), ("partition", &partition.index().0), ("reason", &reason)], 1);
         }
     }
@@ -640,7 +639,7 @@ fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSource
     OFFSETS.into_iter().for_each(|what| each_partition(text, &open, what));
     text.metric("ottla_partition_cached_bytes", Gauge, CACHED_HELP);
     for (topic, index, partition) in &open {
-        if let Some(bytes) = partition.upkeep().cached_bytes().known() {
+        if let Some(bytes) = partition.cached_bytes().known() {
             text.series(&[("topic", topic), ("partition", index)], bytes);
         }
     }
@@ -657,12 +656,11 @@ fn cached_topics(text: &mut PrometheusText, metrics: &Metrics, topics: &[&Hosted
     let open: Vec<&Partition> = topics.iter().flat_map(|topic| topic.open_partitions().map(AsRef::as_ref)).collect();
     let deadline = metrics.clock.monotonic() + PAGE_CACHE_TIME;
     // An error is not reported here: the next fetch from the log meets it too.
-    let query =
-        |partition: &Partition| partition.upkeep().cached_bytes().set(partition.reader().cached_bytes().ok().flatten());
+    let query = |partition: &Partition| partition.cached_bytes().set(partition.reader().cached_bytes().ok().flatten());
     metrics.page_cache_cursor.advance(open.iter().copied(), query, || metrics.clock.monotonic() >= deadline);
     text.metric("ottla_topic_cached_bytes", Gauge, CACHED_HELP);
     for topic in topics {
-        let sum: Option<u64> = topic.open_partitions().map(|one| one.upkeep().cached_bytes().known()).sum();
+        let sum: Option<u64> = topic.open_partitions().map(|one| one.cached_bytes().known()).sum();
         if let Some(bytes) = sum {
             text.series(&[("topic", &topic.name)], bytes);
         }

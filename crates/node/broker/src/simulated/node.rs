@@ -22,7 +22,9 @@ use record::{BrokerId, Uuid};
 use registry_runtime::RegistryRuntime;
 use replica_runtime::Partitions;
 use replica_runtime::fetch::FetchSessions;
+use replica_runtime::hosting::ReplicationContext;
 use replica_runtime::log_dirs::{LogDirs, Trash};
+use replica_runtime::remote_store::RemoteStore;
 use replica_runtime::view::View;
 use security::NodeSecurityState;
 use security::quotas::Quotas;
@@ -54,15 +56,24 @@ static IDLE_COORDINATORS: LazyLock<StartedCoordinators> = LazyLock::new(|| {
     start_coordinators(&config, &published, &metrics, (&trash, &dirs), &peers, parts).expect("threads can be started")
 });
 
-/// Returns a node without partitions and without a lease, whose one log directory is `dir`.
-pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node> {
+/// Returns a node without partitions and without a lease, whose one log directory is `dir`. Also returns the parts with
+/// which it opens its logs.
+pub(super) fn assemble(
+    id: BrokerId,
+    dir: Arc<LogDir>,
+    clock: Clock,
+    store: Option<RemoteStore>,
+) -> (Arc<Node>, ReplicationContext) {
     let mut config = DEFAULTS.clone();
     (config.node_id, config.cluster.takes_nodes) = (id, true);
     let (published, pools, metrics) = (Arc::default(), ThreadPools::inline(), Metrics::new(clock.clone()));
     let (rng, trash) =
         (Rng::seeded(clock.now_ms().cast_unsigned()), Trash::new(dir.disk().clone(), Arc::clone(&pools.general)));
-    let (replication, routes) =
+    let (mut replication, routes) =
         replication_parts((&config, record::Uuid::ZERO), &ClientSecurity::default(), &published, &trash, &metrics);
+    if let Some(store) = store {
+        replication.remote_store = Arc::new(store);
+    }
     let security = security(&config, dir.disk(), (&clock, &rng), &published);
     let log_dirs = Arc::new(LogDirs::new(vec![dir], None, false));
     let cluster = cluster(&config, &log_dirs, &published);
@@ -75,13 +86,13 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
         may_be_replaced: AtomicBool::new(false),
         to_brokers: routes.to_brokers,
         fetch_sessions: FetchSessions::new(config.fetch_sessions_max),
-        replica_fetchers: replication.followers,
-        remote_store: replication.remote_store,
-        throttles: replication.throttles,
-        scrubber: replication.scrubber,
+        replica_fetchers: replication.followers.clone(),
+        remote_store: Arc::clone(&replication.remote_store),
+        throttles: Arc::clone(&replication.throttles),
+        scrubber: Arc::clone(&replication.scrubber),
         cleaner: Arc::default(),
     };
-    Arc::new(Node {
+    let node = Arc::new(Node {
         clients: Clients::new(&config, &clock),
         coordinators: IDLE_COORDINATORS.handles.clone(),
         queues: IDLE_COORDINATORS.queues.clone(),
@@ -96,7 +107,8 @@ pub(super) fn assemble(id: BrokerId, dir: Arc<LogDir>, clock: Clock) -> Arc<Node
         cluster,
         security,
         metrics,
-    })
+    });
+    (node, replication)
 }
 
 /// Returns the protection of a listener without encryption and logins.

@@ -13,18 +13,19 @@ use controller_runtime::peers::replica_reports::isr_changes;
 use controller_runtime::peers::{IsrChange, IsrChangeResults as Alterations, Peers};
 use host::{Clock, Rng};
 use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
-use metadata::{Image, Refusal, Topic};
+use metadata::{Image, Refusal};
 use net::SimConnection;
 use record::planted::{self, Bug};
-use record::{BrokerId, PartitionIndex, Uuid};
-use replica_runtime::hosting::{ReplicaDataLossTracker, inherited_end};
+use record::{BrokerId, Uuid};
+use replica_runtime::hosting::{HostedLogs, LocalReplicas, LogOpener, ReplicaDataLossTracker, ViewChange};
 use replica_runtime::log_dirs::Trash;
 use replica_runtime::maintenance::scrubber::{RepairRoute, Scrubber, SimulatedExchange};
-use replica_runtime::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
+use replica_runtime::partition::{IsrChangeQueue, Partition};
 use replica_runtime::remote_store::RemoteStore;
-use replica_runtime::replica_fetcher::{FollowedPartition, FollowerAppender, PartitionKey};
-use replica_runtime::view::{HostedPartition, HostedTopic, View};
-use storage::{FlushEveryMessageTopics, LastShutdown, Log, LogConfig, LogDir};
+use replica_runtime::replica_fetcher::{FollowerAppender, PartitionKey};
+use replica_runtime::topic_copies::TopicCopies;
+use replica_runtime::view::View;
+use storage::{LastShutdown, LogDir};
 use tier_runtime::Tiering;
 use wire::messages::fetch::FetchRequest;
 
@@ -32,6 +33,9 @@ use super::follower::SimulatedFetchers;
 use super::follower_fetch::FollowerFetchResponse;
 use super::{log_writes, node};
 use crate::threads::log_maintenance::scrubber;
+
+/// The shortest time between two searches for followers that have fallen behind.
+const PAUSE: Duration = Duration::from_millis(200);
 
 /// A connection to the real handlers of a simulated broker.
 pub type SimulatedConnection = SimConnection<RequestService>;
@@ -49,57 +53,78 @@ impl SimulatedListener {
     }
 }
 
+/// The settings and the disk with which the process of a simulated broker starts.
+pub struct SimulatedBrokerOptions {
+    pub id: BrokerId,
+    /// The one log directory of the broker.
+    pub dir: Arc<LogDir>,
+    /// The way in which the last process has left `dir`.
+    pub stop: LastShutdown,
+    pub clock: Clock,
+    /// The time after which a follower that has not caught up is out of sync.
+    pub max_lag: Duration,
+    /// The settings of topics without own values.
+    pub topic_defaults: TopicConfig,
+    /// The store for tiered topics, if the simulation has one.
+    pub store: Option<RemoteStore>,
+}
+
 /// The replicas on one simulated broker.
 pub struct SimulatedReplicas {
     node: Arc<Node>,
+    local: LocalReplicas,
     /// The view that `node` has published.
     view: Arc<View>,
     appender: FollowerAppender,
-    integrity: ReplicaDataLossTracker,
-    /// `true` once the logs were opened for the first time.
-    is_open: bool,
-    flush_queue: FlushQueue<Partition>,
     alterations: IsrChangeQueue<Partition>,
     /// The changes of ISRs that are requested at the moment.
     requested: Vec<IsrChange>,
     /// The time of the next search for followers that have fallen behind.
     next_check: Duration,
     leaders: SimulatedFetchers,
-    /// The store of tiered storage, if the simulation has one.
-    store: Option<Arc<RemoteStore>>,
 }
 
-/// The shortest time between two searches for followers that have fallen behind.
-const PAUSE: Duration = Duration::from_millis(200);
-
 impl SimulatedReplicas {
-    /// Creates the replicas of the broker `this`, which has none yet. A follower that has not caught up for `max_lag`
-    /// is out of sync. `dir` is the log directory, with the way in which the last process stopped.
-    pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastShutdown), clock: Clock, max_lag: Duration) -> SimulatedReplicas {
-        let node = node::assemble(this, Arc::clone(&dir.0), clock);
-        let (metrics, settings) = (Arc::clone(&node.metrics), ReplicationConfig { max_lag, ..Default::default() });
-        let flush_queue = FlushQueue::new(&node.pools.general, Arc::clone(&metrics), Partition::FLUSH_STEPS);
-        let (trash, throttles) = (node.partitions.trash.clone(), Arc::clone(&node.partitions.throttles));
+    /// Creates the replicas of a broker. Its logs stay closed until [`SimulatedReplicas::apply`].
+    pub fn new(options: SimulatedBrokerOptions) -> SimulatedReplicas {
+        let SimulatedBrokerOptions { id, dir, stop, clock, max_lag, topic_defaults, store } = options;
+        let (node, replication) = node::assemble(id, Arc::clone(&dir), clock.clone(), store);
+        let partitions = &node.partitions;
+        let alterations = replication.alterations.clone();
+
+        let metrics = Arc::clone(&node.metrics);
+        let opener =
+            LogOpener { dirs: Arc::clone(&partitions.log_dirs), stops: vec![stop], threads: 1, clock, metrics };
+        let pools = vec![Arc::clone(&node.pools.general)];
+        let local = LocalReplicas {
+            logs: HostedLogs::new(opener, id, topic_defaults, Vec::new(), pools, partitions.trash.clone(), replication),
+            integrity: ReplicaDataLossTracker::read(id, [(dir, stop)]),
+            published: Arc::clone(&partitions.published),
+        };
+        let appender = FollowerAppender {
+            this: id,
+            settings: ReplicationConfig { max_lag, ..Default::default() },
+            trash: partitions.trash.clone(),
+            throttles: Arc::clone(&partitions.throttles),
+            metrics: Arc::clone(&node.metrics),
+        };
+
         SimulatedReplicas {
             node,
+            local,
             view: Arc::default(),
-            appender: FollowerAppender { this, settings, trash, throttles, metrics },
-            integrity: ReplicaDataLossTracker::read(this, [dir]),
-            is_open: false,
-            flush_queue,
-            alterations: IsrChangeQueue::default(),
+            appender,
+            alterations,
             requested: Vec::new(),
             next_check: Duration::ZERO,
             leaders: SimulatedFetchers::default(),
-            store: None,
         }
     }
 
-    /// Sets the broker's store for tiered topics. Must be called before the broker opens its logs.
     /// Returns the `Tiering` with which the simulator runs uploads and the other background work.
-    pub fn use_store(&mut self, store: RemoteStore, rng: Rng) -> Tiering {
+    pub fn tiering(&self, rng: Rng) -> Tiering {
         Tiering {
-            store: Arc::clone(self.store.insert(Arc::new(store))),
+            store: Arc::clone(&self.node.partitions.remote_store),
             published: Arc::clone(&self.node.partitions.published),
             freshness: Arc::clone(self.peers().freshness()),
             trash: self.appender.trash.clone(),
@@ -108,91 +133,29 @@ impl SimulatedReplicas {
         }
     }
 
-    /// Applies newer cluster metadata. `settings` returns the settings of a topic, and `open` the log of a partition
-    /// that this broker doesn't have yet. Returns the logs of the partitions that are deleted, or have moved to other
-    /// brokers.
-    ///
-    /// # Errors
-    /// Those of `open`, after which the broker must not continue.
-    pub fn follow<E>(
-        &mut self,
-        image: &Arc<Image>,
-        settings: impl Fn(&Topic) -> TopicConfig,
-        mut open: impl FnMut(PartitionKey, &str, Arc<LogConfig>) -> Result<Log, E>,
-    ) -> Result<Vec<(PartitionKey, Log)>, E> {
-        if !std::mem::replace(&mut self.is_open, true) {
-            self.integrity.before_opening(image);
-        }
-        let durable = image.topics().iter().filter(|topic| settings(topic).flush_messages == 1);
-        let synced = FlushEveryMessageTopics { by_default: false, exceptions: durable.map(|topic| topic.id).collect() };
-        self.integrity.before_settings(&synced);
-        self.store.iter().for_each(|store| store.configure(image, self.appender.this));
-        let before = Arc::clone(&self.view);
-        let mut changed = Vec::new();
-        for topic in image.topics().iter() {
-            let known = before.image().topic_by_id(topic.id);
-            if known.is_some_and(|known| Arc::ptr_eq(known, topic)) {
-                continue;
-            }
-            let settings = TopicSettings::new(settings(topic));
-            let mut partitions = Vec::new();
-            for (index, partition) in topic.partitions() {
-                let open_already = before.topic_by_id(topic.id).and_then(|hosted| hosted.open_partition(index));
-                partitions.push(match open_already {
-                    _ if !partition.replicas.contains(&self.appender.this) => HostedPartition::Elsewhere,
-                    Some(open) => HostedPartition::Open(Arc::clone(open)),
-                    None => {
-                        let log = open((topic.id, index), &topic.name, Arc::clone(settings.log()))?;
-                        HostedPartition::Open(self.open(topic, index, Arc::clone(&settings), log))
-                    }
-                });
-            }
-            let hosted = HostedTopic { name: Arc::clone(&topic.name), id: topic.id, partitions };
-            for partition in hosted.open_partitions() {
-                self.store.iter().for_each(|store| {
-                    partition.tiering().set_remote_log(image.remote_logs().of_topic(topic.id), store)
-                });
-                partition.hosting().set_config(Arc::clone(&settings));
-            }
-            changed.push(hosted);
-        }
-        let ids: Vec<Uuid> = changed.iter().map(|topic| topic.id).collect();
-        self.publish(before.next(Arc::clone(image), changed));
-        self.integrity.after_opening(&self.view);
-        ids.into_iter().for_each(|id| self.follow_leaders(&before, id));
-        self.integrity.update(image, synced);
-        self.node.partitions.logs_open.set();
-        // A broker may have become active, whose followers can join now.
-        self.next_check = self.next_check.min(self.now() + PAUSE);
-        let is_gone = |open: &Arc<Partition>| self.partition((open.topic_id(), open.index())).is_none();
-        Ok(retired(open_partitions(&before).filter(is_gone)))
+    /// Replaces the settings of topics without own values, from the next metadata on.
+    pub fn set_topic_defaults(&mut self, defaults: TopicConfig) {
+        self.local.logs.set_static_defaults(defaults);
     }
 
-    /// Applies the leaders, epochs and replicas of a topic's partitions, and begins to copy those that have a new
-    /// leader elsewhere.
-    fn follow_leaders(&mut self, before: &View, topic: Uuid) {
-        let (this, now) = (self.appender.this, self.now());
-        let (Some(hosted), Some(next)) = (self.view.topic_by_id(topic), self.view.image().topic_by_id(topic)) else {
-            return;
-        };
-        let before = before.image().topic_by_id(topic);
-        for partition in hosted.open_partitions() {
-            let Some(metadata) = next.partition(partition.index()) else { continue };
-            let earlier = before.and_then(|topic| topic.partition(partition.index()));
-            let earlier = earlier.filter(|earlier| earlier.replicas.contains(&this));
-            if earlier == Some(metadata) {
-                continue;
-            }
-            partition.hosting().count_like_controllers(metadata, self.view.image());
-            partition.hosting().follow(metadata, this, now);
-            let is_new = earlier.is_none_or(|earlier| earlier.leader_epoch != metadata.leader_epoch);
-            let is_fetched_anew = is_new || partition.following().is_withdrawn();
-            if let Some(leader) = metadata.leader.filter(|leader| is_fetched_anew && *leader != this) {
-                let damaged = if is_new { partition.following().drop_damage(metadata, this) } else { Vec::new() };
-                damaged.into_iter().for_each(|path| self.appender.trash.add(path, now));
-                self.leaders.follow(FollowedPartition::new(&hosted.name, partition, leader, metadata.leader_epoch));
-            }
+    /// Does the work of the thread `hosting` for newer cluster metadata. The logs open with the first `image` that has
+    /// the registration of the process `incarnation`.
+    pub fn apply(&mut self, image: &Arc<Image>, incarnation: Uuid) {
+        let is_open = self.is_open();
+        let announce = announce_to(&mut self.view, &mut self.leaders);
+        if is_open {
+            self.local.apply(image, announce);
+        } else if let Some(opened) = self.local.open(image, incarnation, [], announce) {
+            opened.expect("only several log directories can have a log twice");
+            self.node.partitions.logs_open.set();
         }
+        // A broker may have become active, whose followers can join now.
+        self.next_check = self.next_check.min(self.now() + PAUSE);
+    }
+
+    /// Returns whether the broker has opened its logs.
+    pub fn is_open(&self) -> bool {
+        self.node.partitions.logs_open.is_open()
     }
 
     /// Returns a partition of which this broker has a replica.
@@ -207,48 +170,27 @@ impl SimulatedReplicas {
 
     /// Returns the epoch with which the broker vouches for its logs when it registers; -1 if it can't.
     pub fn continued_epoch(&self) -> i64 {
-        if planted::is(Bug::KilledProcessesVouchForNothing) { -1 } else { self.integrity.continued_epoch() }
+        if planted::is(Bug::KilledProcessesVouchForNothing) { -1 } else { self.local.integrity.continued_epoch() }
     }
 
     /// Describes the logs of the partitions without a leader.
     pub fn leaderless_logs(&self) -> ReplicaLogs {
-        self.integrity.doubts().logs_to_report(&self.view, &Default::default(), self.appender.this)
+        self.local.integrity.doubts().logs_to_report(&self.view, &Default::default(), self.appender.this)
     }
 
     /// Puts new partitions in the place of those that this broker leads, as the end of a move to another log directory
-    /// does. `settings` returns the settings of a topic.
-    pub fn move_logs(&mut self, settings: impl Fn(&Topic) -> TopicConfig) {
-        let image = Arc::clone(self.view.image());
-        let replace = |topic: &Topic, open: &Arc<Partition>| {
-            let log = open.is_led_here().then(|| open.hosting().retire_to_move())??;
-            let moved = self.open(topic, open.index(), TopicSettings::new(settings(topic)), log);
-            if !planted::is(Bug::MovedLogsForgetFollowers) {
-                moved.hosting().continue_from(open);
+    /// does.
+    pub fn move_logs(&mut self) {
+        for partition in self.partitions().into_values().filter(|partition| partition.is_led_here()) {
+            if let Some(log) = partition.retire_to_move() {
+                self.local.serve_moved_log(&partition, log, announce_to(&mut self.view, &mut self.leaders));
             }
-            moved.hosting().follow(topic.partition(open.index())?, self.appender.this, self.now());
-            Some(HostedPartition::Open(moved))
-        };
-        let moved = self.view.topics().filter_map(|hosted| {
-            let topic = image.topic_by_id(hosted.id)?;
-            let partitions = hosted.partitions.iter().map(|one| match one {
-                HostedPartition::Open(open) => replace(topic, open).unwrap_or_else(|| one.clone()),
-                other => other.clone(),
-            });
-            Some(HostedTopic { name: Arc::clone(&hosted.name), id: hosted.id, partitions: partitions.collect() })
-        });
-        self.publish(self.view.next(Arc::clone(&image), moved.collect()));
+        }
     }
 
-    fn publish(&mut self, next: View) {
-        self.view = Arc::new(next);
-        self.node.partitions.published.store(Arc::clone(&self.view));
-    }
-
-    fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, mut log: Log) -> Arc<Partition> {
-        log.set_inherited_end(inherited_end(topic, index));
-        let (flush_queue, alterations) = (self.flush_queue.clone(), self.alterations.clone());
-        let scrubber = Arc::clone(&self.node.partitions.scrubber);
-        Arc::new(Partition::new(index, topic.id, settings, log, flush_queue, alterations, scrubber))
+    /// Returns the part of the broker that inspects and stages logs for forks and undeletes.
+    pub fn topic_copies(&self) -> TopicCopies {
+        TopicCopies::new(Arc::clone(&self.node.partitions.log_dirs), self.appender.clock().clone())
     }
 
     /// Returns the scrubber of this broker, which checks each segment once in `interval`, and reaches the others by
@@ -333,16 +275,22 @@ impl SimulatedReplicas {
         }
     }
 
-    /// Stores the high watermarks for the next checkpoint of the log directory, and lists the segments.
-    pub fn prepare_checkpoints(&self) {
-        open_partitions(&self.view).for_each(|partition| partition.note_high_watermark());
-        open_partitions(&self.view).for_each(|partition| partition.upkeep().update_inventory());
+    /// Does the periodic work before a checkpoint of the log directory: opens offline replicas, removes deleted files,
+    /// notes the high watermarks, and lists the segments.
+    pub fn prepare_checkpoints(&mut self) {
+        if self.view.offline_replicas() > 0 {
+            self.local.open_offline(announce_to(&mut self.view, &mut self.leaders));
+        }
+        self.trash().remove_due(self.now());
+        for partition in self.partitions().values() {
+            partition.note_high_watermark();
+            partition.update_inventory();
+        }
     }
 
-    /// Takes all partitions out of service, and returns their logs to be closed.
-    pub fn close(self) -> Vec<Log> {
-        self.prepare_checkpoints();
-        retired(open_partitions(&self.view)).into_iter().map(|(_, log)| log).collect()
+    /// Closes all logs, and marks the shutdown as a clean one if that succeeds.
+    pub fn close(mut self) {
+        self.local.close();
     }
 
     /// Returns the epoch of this broker's registration; -1 if the metadata don't have it.
@@ -355,18 +303,16 @@ impl SimulatedReplicas {
     }
 }
 
-fn open_partitions(view: &View) -> impl Iterator<Item = Arc<Partition>> {
-    view.topics().flat_map(|topic| topic.open_partitions()).map(Arc::clone)
+/// Returns the function that passes a new view to the parts of a simulated broker.
+fn announce_to(view: &mut Arc<View>, fetchers: &mut SimulatedFetchers) -> impl FnOnce(ViewChange<'_>) {
+    |change| {
+        *view = Arc::clone(change.next);
+        for followed in change.followed {
+            fetchers.follow(followed);
+        }
+    }
 }
 
-/// Takes partitions out of service. Returns their logs, by topic id and index.
-fn retired(partitions: impl Iterator<Item = Arc<Partition>>) -> Vec<(PartitionKey, Log)> {
-    let mut logs: Vec<_> = partitions
-        .filter_map(|partition| match partition.hosting().retire() {
-            OutOfServiceLog::Log(log) => Some(((partition.topic_id(), partition.index()), log)),
-            OutOfServiceLog::Already | OutOfServiceLog::Broken => None,
-        })
-        .collect();
-    logs.sort_by_key(|(key, _)| *key);
-    logs
+fn open_partitions(view: &View) -> impl Iterator<Item = Arc<Partition>> {
+    view.topics().flat_map(|topic| topic.open_partitions()).map(Arc::clone)
 }

@@ -4,7 +4,6 @@
 //! time-out makes up for a lost wake-up. All interleavings are sequentially consistent: a missing fence isn't found.
 
 use std::cell::Cell;
-use std::io;
 use std::panic::catch_unwind;
 use std::path::Path;
 use std::sync::Arc;
@@ -12,18 +11,18 @@ use std::time::Duration;
 
 use config::TopicConfig;
 use host::{Clock, Disk, SimClock, SimDisk};
-use metadata::records::{PartitionRecord, TopicRecord};
+use metadata::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use metadata::{Image, LogEnd};
 use record::planted::{self, Bug};
 use record::sync::{Scheduler, set_scheduler};
 use record::{BatchBuilder, BrokerId, Compression, LeaderEpoch, Offset, PartitionIndex, Timestamp, Uuid};
 use shuttle::scheduler::{PctScheduler, RandomScheduler};
 use shuttle::{FailurePersistence, Runner, thread};
-use storage::{LastShutdown, Log, LogDir};
+use storage::{LastShutdown, LogDir};
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchRequest, ReplicaState};
 
-use super::{PartitionKey, SimulatedConnection, SimulatedReplicas, frames};
+use super::{PartitionKey, SimulatedBrokerOptions, SimulatedConnection, SimulatedReplicas, frames};
 
 const THIS: BrokerId = BrokerId(1);
 const FOLLOWER: BrokerId = BrokerId(2);
@@ -84,7 +83,8 @@ fn a_record_wakes_the_session_of_a_follower() {
 
 #[test]
 fn a_new_leader_or_a_deletion_ends_the_wait_of_a_follower() {
-    for next in [image(&[THIS, FOLLOWER], FOLLOWER, 1), Arc::default()] {
+    let without_topic = Image::new(Uuid([1; 16])).at(LogEnd { offset: Offset(9), epoch: LeaderEpoch(0) });
+    for next in [image(&[THIS, FOLLOWER], FOLLOWER, 1), Arc::new(without_topic)] {
         explore(move || {
             let mut broker = Broker::leading(&[THIS, FOLLOWER], TopicConfig::default());
             let (mut follower, next) = (broker.fetcher(&follower_fetch(Offset(0))), Arc::clone(&next));
@@ -125,8 +125,6 @@ fn a_reader_sees_the_offset_and_the_position_of_one_end() {
 /// A broker with one partition.
 struct Broker {
     replicas: SimulatedReplicas,
-    dir: Arc<LogDir>,
-    settings: TopicConfig,
 }
 
 impl Broker {
@@ -135,16 +133,23 @@ impl Broker {
         let disk = Disk::sim(SimDisk::new());
         disk.create_dir_all(Path::new("/data")).unwrap();
         let dir = Arc::new(LogDir::new(disk, "/data".into()));
-        let (opened, clock) = ((Arc::clone(&dir), LastShutdown::Clean), Clock::sim(SimClock::at(NOW.0)));
-        let mut broker = Broker { replicas: SimulatedReplicas::new(THIS, opened, clock, LONG), dir, settings };
+        let options = SimulatedBrokerOptions {
+            id: THIS,
+            dir,
+            stop: LastShutdown::Clean,
+            clock: Clock::sim(SimClock::at(NOW.0)),
+            max_lag: LONG,
+            topic_defaults: settings,
+            store: None,
+        };
+        let mut broker = Broker { replicas: SimulatedReplicas::new(options) };
         broker.follow(&image(replicas, THIS, 0));
         broker
     }
 
     /// Does the work of the thread `hosting`.
     fn follow(&mut self, image: &Arc<Image>) {
-        let create = |(id, _), _: &str, config| Log::create(&self.dir, "t-0", id, config).map_err(io::Error::other);
-        self.replicas.follow(image, |_| self.settings.clone(), create).unwrap();
+        self.replicas.apply(image, Uuid::ZERO);
     }
 
     fn producer(&self) -> SimulatedConnection {
@@ -161,7 +166,8 @@ fn image(replicas: &[BrokerId], leader: BrokerId, epoch: i32) -> Arc<Image> {
     let (topic_id, leader_epoch) = (PARTITION.0, LeaderEpoch(epoch));
     let partition =
         PartitionRecord { topic_id, replicas, isr, leader, leader_epoch, partition_epoch: epoch, ..Default::default() };
-    let records = [TopicRecord { name: "t".into(), topic_id }.into(), partition.into()];
+    let registration = RegisterBrokerRecord { broker_id: THIS, ..Default::default() };
+    let records = [registration.into(), TopicRecord { name: "t".into(), topic_id }.into(), partition.into()];
     let end = LogEnd { offset: Offset(2 + i64::from(epoch)), epoch: LeaderEpoch(0) };
     Arc::new(Image::restore(Uuid([1; 16]), end, &records).unwrap())
 }

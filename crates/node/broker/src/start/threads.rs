@@ -25,7 +25,9 @@ use metadata::rollback::AppliedPosition;
 use metrics::Metrics;
 use net::outgoing::ClientSecurity;
 use observer::BrokerLifecycleTimeouts;
-use replica_runtime::hosting::{HostedLogs, LogOpener, LogsLoadedFlag, ReplicaDataLossTracker, ReplicationContext};
+use replica_runtime::hosting::{
+    HostedLogs, LocalReplicas, LogOpener, LogsLoadedFlag, ReplicaDataLossTracker, ReplicationContext,
+};
 use replica_runtime::log_dirs::{LogDirs, Trash};
 use replica_runtime::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
 use replica_runtime::partition::{FLUSHES_MAX, IsrChangeQueue, Partition};
@@ -38,7 +40,7 @@ use super::directories::DataDirectories;
 use super::error::StartError;
 use super::metadata_source::{JoinedCluster, MetadataSource};
 use crate::monitoring::MonitoredNode;
-use crate::threads::hosting::{LogHostingThread, MetadataApplier};
+use crate::threads::hosting::{LogHostingThread, MetadataApplier, ViewListeners};
 
 /// The parts of a starting node that go to its threads for metadata, partitions and groups.
 pub struct ThreadParts<'p> {
@@ -108,6 +110,7 @@ pub fn start_threads(
     let (published, metrics) = (parts.view, &observed.metrics);
     let led = isr_updates(config, replication.alterations.clone(), &published, &metrics.clock);
     let origin = RosterExchangeContext::new(disk, config, directories.metadata_id());
+    let fetchers = replication.followers.clone();
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller reports whether the broker may have lost records (KIP-966).
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
@@ -124,18 +127,18 @@ pub fn start_threads(
     let coordinators = start_coordinators(config, &published, metrics, (trash, &log_dirs), &peers, parts.coordinators)?;
     let (logs_open, inbox) = (Arc::new(LogsLoadedFlag::default()), MetadataApplierInbox::default());
     let (images, image_receiver) = watch::channel(Arc::default());
-    let applier = MetadataApplier {
-        hosting,
-        integrity,
-        published,
-        clock: metrics.clock.clone(),
-        tasks: signals.iter().map(|(signals, _)| signals.clone()).collect(),
-        metrics: Arc::clone(metrics),
+    let listeners = ViewListeners {
+        fetchers,
         coordinators: coordinators.handles.clone(),
         queues: coordinators.queues.clone(),
-        incarnation: registration.incarnation,
-        broker: config.broker_id(),
+        tasks: signals.iter().map(|(signals, _)| signals.clone()).collect(),
         images,
+    };
+    let applier = MetadataApplier {
+        replicas: LocalReplicas { logs: hosting, integrity, published },
+        listeners,
+        metrics: Arc::clone(metrics),
+        incarnation: registration.incarnation,
         logs_open: Arc::clone(&logs_open),
     };
     let lifecycle = BrokerLifecycleContext {

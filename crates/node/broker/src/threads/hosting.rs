@@ -6,48 +6,40 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::thread::{self, JoinHandle};
 
-use arc_swap::ArcSwap;
 use controller_runtime::control::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
 use coordinator_runtime::Coordinators;
-use host::Clock;
 use metadata::Image;
 use metrics::{Metrics, ThreadExitFlagGuard};
-use record::{BrokerId, Uuid};
-use replica_runtime::hosting::{FinishedFutureLog, HostedLogs, KnownTopics, LogsLoadedFlag, ReplicaDataLossTracker};
+use record::Uuid;
+use replica_runtime::hosting::{LocalReplicas, LogsLoadedFlag, ViewChange};
 use replica_runtime::log_dirs::DuplicateLogError;
 use replica_runtime::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_changed_settings};
-use replica_runtime::view::View;
+use replica_runtime::replica_fetcher::ReplicaFetchers;
 use share_runtime::Queues;
 use tokio::sync::{mpsc, watch};
 
 /// The state of the thread `hosting`, which makes this node match the cluster metadata.
 pub struct MetadataApplier {
-    /// The part that opens the logs of this node's partitions, and takes them out of service.
-    pub hosting: HostedLogs,
-    /// The knowledge of which replicas may have lost records.
-    pub integrity: ReplicaDataLossTracker,
-    /// The latest view of the cluster: the metadata and the open partitions. The thread replaces it, and request
-    /// handlers read it.
-    pub published: Arc<ArcSwap<View>>,
-    /// The clock that decides when deleted files are removed.
-    pub clock: Clock,
-    /// The channels to the threads for periodic tasks, which are notified of changed topic settings.
-    pub tasks: Vec<SyncSender<PeriodicTasksSignal>>,
+    pub replicas: LocalReplicas,
+    pub listeners: ViewListeners,
     pub metrics: Arc<Metrics>,
-    /// The coordinators, which are notified of each new view of the cluster.
-    pub coordinators: Coordinators,
-    /// The share partitions, which are notified of each new view too.
-    pub queues: Queues,
     /// The random id of this process. The logs open when the metadata has the registration with this id: older metadata
     /// may lack partitions that this node has.
     pub incarnation: Uuid,
-    /// The id of this node's broker; [`BrokerId::NONE`] if the node is only a controller.
-    pub broker: BrokerId,
-    /// The newest metadata that has reached this thread. There is a new version, too, when a view with them is
-    /// published.
-    pub images: watch::Sender<Arc<Image>>,
     /// Tells requests and the lifecycle of the broker that the logs are open.
     pub logs_open: Arc<LogsLoadedFlag>,
+}
+
+/// The parts of a node that learn of each new view of the cluster.
+pub struct ViewListeners {
+    pub fetchers: ReplicaFetchers,
+    pub coordinators: Coordinators,
+    pub queues: Queues,
+    /// The channels to the threads for periodic tasks, which are notified of changed topic settings.
+    pub tasks: Vec<SyncSender<PeriodicTasksSignal>>,
+    /// The newest metadata that has reached the thread `hosting`. There is a new version, too, when a view with them is
+    /// published.
+    pub images: watch::Sender<Arc<Image>>,
 }
 
 /// The result of opening the logs of the node: a text that tells operators which failures acknowledged records survive.
@@ -100,10 +92,10 @@ impl MetadataApplier {
                 // A starting broker must see its registration while its logs open. One that serves gets a lease for
                 // the offset in its heartbeats, so the leaderships that the image takes from it must end first.
                 if !self.logs_open.is_open() {
-                    self.images.send_replace(Arc::clone(&image));
+                    self.listeners.images.send_replace(Arc::clone(&image));
                 }
-                self.take(Arc::clone(&image), &deleted, opened);
-                self.images.send_replace(image);
+                self.take(&image, &deleted, opened);
+                self.listeners.images.send_replace(image);
             }
             if self.logs_open.is_open() {
                 deleted.clear();
@@ -111,11 +103,11 @@ impl MetadataApplier {
             // After the image, so that a client can use at once what its answer reports.
             drop(answers);
             for (finished, done) in copies {
-                self.replace_log(*finished);
+                self.replicas.replace_log(*finished, |change| self.listeners.announce(change));
                 let _ = done.send(());
             }
             if opens_offline {
-                self.open_offline();
+                self.replicas.open_offline(|change| self.listeners.announce(change));
             }
             // Last, because orders that came before the stop are merged with it.
             if stops {
@@ -123,90 +115,44 @@ impl MetadataApplier {
             }
         }
         if self.logs_open.is_open() {
-            self.hosting.close(&self.published.load());
+            self.replicas.close();
         }
     }
 
     /// Puts new metadata in force. Opens the logs first, if this is the first metadata with the registration of this
     /// process.
-    fn take(&mut self, image: Arc<Image>, removed_topics: &HashSet<Uuid>, opened: &mpsc::Sender<OpenedLogs>) {
+    fn take(&mut self, image: &Arc<Image>, removed_topics: &HashSet<Uuid>, opened: &mpsc::Sender<OpenedLogs>) {
+        let announce = |change: ViewChange<'_>| self.listeners.announce(change);
         if self.logs_open.is_open() {
-            return self.publish(image);
+            return self.replicas.apply(image, announce);
         }
-        let Some(result) = self.open(image, removed_topics) else { return };
+
+        let began = self.metrics.clock.monotonic();
+        let Some(result) = self.replicas.open(image, self.incarnation, removed_topics.iter().copied(), announce) else {
+            return;
+        };
         if result.is_ok() {
+            self.metrics.note_recovered(self.metrics.clock.monotonic().saturating_sub(began));
+            host::release_unused_memory();
             self.logs_open.set();
         }
         // Fails when the start was given up.
-        let _ = opened.try_send(result.map(|()| self.hosting.defaults().durability()));
+        let _ = opened.try_send(result.map(|()| self.replicas.logs.defaults().durability()));
     }
+}
 
-    /// Opens the logs of all partitions of this node in the metadata `image`, and publishes the first view. Returns
-    /// `None` if the image is older than the registration of this process.
-    fn open(&mut self, image: Arc<Image>, removed_topics: &HashSet<Uuid>) -> Option<Result<(), DuplicateLogError>> {
-        let began = self.clock.monotonic();
-        let removed = removed_topics.iter().copied();
-        let known = match self.broker {
-            BrokerId::NONE => KnownTopics::without_logs(&image)?,
-            broker => KnownTopics::new(&image, broker, self.incarnation, removed)?,
-        };
-        if let Err(error) = self.hosting.compare_with_metadata(&known, began) {
-            return Some(Err(error));
-        }
-        drop(known);
-        self.integrity.before_opening(&image);
-        self.publish(image);
-        self.metrics.note_recovered(self.clock.monotonic().saturating_sub(began));
-        self.hosting.flush_recovered(&self.published.load());
-        host::release_unused_memory();
-        Some(Ok(()))
-    }
-
-    /// Puts the metadata in force on this node: applies its settings, closes the logs of deleted topics, opens new
-    /// logs, then gives the new view of the cluster to the request handlers.
-    fn publish(&mut self, image: Arc<Image>) {
-        let view = self.published.load_full();
-        if view.is_newer_than(&image) {
-            return;
-        }
-        let synced = self.hosting.synced_topics(&view, &image);
-        self.integrity.before_settings(&synced);
-        let has_new_settings = self.hosting.configure(&view, &image);
-        // Before the new logs open: a topic that was created again uses the directory names of the deleted one.
-        // Nothing would repeat it, so that a log would be neither kept for an undelete nor removed.
-        host::awaiting_descriptors(|| self.hosting.retire(&view, &image, self.clock.monotonic()));
-        let opened = self.hosting.open(&view, &image);
-        let next = view.next(Arc::clone(&image), opened);
-        self.integrity.after_opening(&next);
-        self.publish_view(&view, next);
+impl ViewListeners {
+    fn announce(&self, change: ViewChange<'_>) {
+        let ViewChange { before, next, followed, has_new_settings } = change;
+        self.fetchers.follow(followed);
+        self.coordinators.share_state.published(before, next);
+        self.coordinators.groups.published(before, next);
+        self.coordinators.transactions.published(next);
+        self.queues.published(next);
+        // The view changes also without new metadata, when a partition has moved to another log directory.
+        self.images.send_modify(|_| {});
         if has_new_settings {
             signal_changed_settings(&self.tasks);
         }
-        self.integrity.update(&image, synced);
-    }
-
-    fn open_offline(&mut self) {
-        let view = self.published.load_full();
-        let opened = self.hosting.open_offline(&view);
-        self.publish_view(&view, view.next(Arc::clone(view.image()), opened));
-    }
-
-    fn replace_log(&mut self, finished: FinishedFutureLog) {
-        let view = self.published.load_full();
-        if let Some(topic) = self.hosting.replace_log(&view, finished, self.clock.monotonic()) {
-            self.publish_view(&view, view.next(Arc::clone(view.image()), vec![topic]));
-        }
-    }
-
-    fn publish_view(&self, view: &View, next: View) {
-        let next = Arc::new(next.with_strays(&self.hosting.strays));
-        self.published.store(Arc::clone(&next));
-        self.hosting.follow_leaders(view, &next);
-        self.coordinators.share_state.published(view, &next);
-        self.coordinators.groups.published(view, &next);
-        self.coordinators.transactions.published(&next);
-        self.queues.published(&next);
-        // The view changes also without new metadata, when a partition has moved to another log directory.
-        self.images.send_modify(|_| {});
     }
 }

@@ -495,7 +495,6 @@ fn the_records_of_a_step_are_one_batch_unless_that_would_be_too_large() {
     assert_eq!(batches(), [100]);
     fixture
         .partition
-        .hosting()
         .set_config(TopicSettings::new(TopicConfig { max_message_bytes: 2_000, ..TopicConfig::default() }));
     append();
     let split = batches();

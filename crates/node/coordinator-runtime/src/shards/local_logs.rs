@@ -20,7 +20,7 @@ impl LocalLogs for HostedLogs<'_> {
     }
 
     fn end_of_epoch(&self, topic: TopicId, index: PartitionIndex, epoch: LeaderEpoch) -> Option<Offset> {
-        let (_, end) = self.view.topic_by_id(topic)?.open_partition(index)?.end_of_epoch(epoch).ok()??;
+        let end = self.view.topic_by_id(topic)?.open_partition(index)?.end_of_epoch(epoch).ok()??.end;
         Some(end)
     }
 }

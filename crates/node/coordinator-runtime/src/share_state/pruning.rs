@@ -131,7 +131,7 @@ fn delete_below(partition: &Partition, start: Offset, trash: &Trash, clock: &Clo
         return Err(ErrorCode::NOT_COORDINATOR);
     }
     let files = partition.advance_start(start, &deletion::Reason::Snapshot);
-    let due = clock.monotonic().saturating_add(partition.upkeep().file_delete_delay());
+    let due = clock.monotonic().saturating_add(partition.file_delete_delay());
     files.map_err(|error| append_failure(&error).code)?.into_iter().for_each(|file| trash.add(file, due));
     Ok(())
 }

@@ -27,7 +27,7 @@ impl ReplicaSurvey<'_> {
             survey.offline += topic.partitions.iter().filter(|one| matches!(one, HostedPartition::Offline)).count();
             let mut is_held = false;
             for open in topic.open_partitions() {
-                survey.unchecked += usize::from(open.upkeep().awaits_check());
+                survey.unchecked += usize::from(open.awaits_check());
                 survey.damaged_segments += open.reader().damaged_segments();
                 is_held |= open.is_led_here() && open.reader().has_open_transaction(open.high_watermark().offset);
             }

@@ -177,7 +177,7 @@ impl PartitionRecordsDeletion {
         let (Some(partition), Ok(before)) = (&self.partition, self.result) else { return };
         self.result = match partition.advance_start(before, reason) {
             Ok(files) => {
-                let due = node.clock.monotonic().saturating_add(partition.upkeep().file_delete_delay());
+                let due = node.clock.monotonic().saturating_add(partition.file_delete_delay());
                 files.into_iter().for_each(|file| node.partitions.trash.add(file, due));
                 Ok(partition.log_start_offset())
             }
@@ -191,7 +191,7 @@ impl PartitionRecordsDeletion {
     /// Waits until all replicas on live brokers have deleted the records, or until `deadline`.
     async fn wait_for_followers(&mut self, node: &Node, deadline: Instant) {
         let (Some(partition), Ok(start)) = (&self.partition, self.result) else { return };
-        if partition.leading().start_waiters().is_none() {
+        if partition.start_waiters().is_none() {
             return;
         }
         self.result = loop {
@@ -230,11 +230,11 @@ impl Future for LowWatermarkFuture<'_> {
         let LowWatermarkFuture { partition, node, start, .. } = *self;
         // Registered before the check, so that no change is missed. A waiter is woken when an offset passes its own.
         let register = |waiters: &Waiters| waiters.register(Offset(start.0 - 1), Wake::of(cx));
-        self.waiter = partition.leading().start_waiters().map(register);
+        self.waiter = partition.start_waiters().map(register);
         let view = node.view();
         // As in Apache Kafka, only live replicas count for the low watermark, in sync or not (KIP-107).
         let is_alive = |id: BrokerId| view.image().broker(id).is_some_and(|broker| !broker.fenced);
-        match partition.leading().low_watermark(is_alive) {
+        match partition.low_watermark(is_alive) {
             _ if !partition.is_served() => Poll::Ready(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
             low if low >= start => Poll::Ready(Ok(low)),
             _ => Poll::Pending,
@@ -244,7 +244,7 @@ impl Future for LowWatermarkFuture<'_> {
 
 impl LowWatermarkFuture<'_> {
     fn withdraw(&mut self) {
-        if let Some((waiter, waiters)) = self.waiter.take().zip(self.partition.leading().start_waiters()) {
+        if let Some((waiter, waiters)) = self.waiter.take().zip(self.partition.start_waiters()) {
             waiters.withdraw(waiter);
         }
     }

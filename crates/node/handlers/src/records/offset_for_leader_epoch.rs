@@ -59,5 +59,7 @@ fn end_of_epoch(
     if LeaderEpoch(requested.leader_epoch) > partition.leader_epoch() && call.node.may_have_successor(partition) {
         return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
     }
-    partition.end_of_epoch(LeaderEpoch(requested.leader_epoch)).map_err(|error| append_failure(&error).code)
+    let found =
+        partition.end_of_epoch(LeaderEpoch(requested.leader_epoch)).map_err(|error| append_failure(&error).code)?;
+    Ok(found.map(|found| (found.epoch, found.end)))
 }

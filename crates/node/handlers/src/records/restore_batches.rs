@@ -28,7 +28,7 @@ pub fn handle(call: &Call<'_>, request: RestoreBatchesRequest<'_>, outbox: &mut 
     let batches = RestoredBatches { log_end, bytes: request.batches.to_vec(), flush };
     let timeout = Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let (appending, now) = (Arc::clone(&partition), Timestamp(call.node.clock.now_ms()));
-    let appended = call.node.pools.blocking_work.run(move || appending.importing().append_restored(batches, now));
+    let appended = call.node.pools.blocking_work.run(move || appending.append_restored(batches, now));
     HandlerResult::Later(Box::pin(async move {
         let result = match appended.await {
             Ok(Ok((end, point))) => acknowledged(&partition, point, timeout).await.map(|()| end),

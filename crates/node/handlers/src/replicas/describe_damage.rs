@@ -17,9 +17,9 @@ pub fn handle(call: &Call<'_>, request: DescribeDamageRequest, _outbox: &mut Out
     let replica = topic.and_then(|topic| topic.replica(index).map(Arc::clone).map_err(|error| error.code));
     let described = call.node.pools.blocking_work.run(move || {
         let replica = replica?;
-        let (awaits_check, is_damaged) = (replica.upkeep().awaits_check(), replica.reader().damaged_segments() > 0);
+        let (awaits_check, is_damaged) = (replica.awaits_check(), replica.reader().damaged_segments() > 0);
         // Loaded last, so that a replica which empties its log meanwhile counts as damaged or as copying.
-        let is_copying = replica.following().is_withdrawn();
+        let is_copying = replica.follower_status().is_withdrawn();
         let lacking = replica.reader().lacking_offsets().ok().filter(|_| !replica.dir().failed());
         let lacking = lacking.ok_or(ErrorCode::KAFKA_STORAGE_ERROR)?.iter().map(OffsetRange::from).collect();
         Ok(DescribeDamageResponse { error_code: ErrorCode::NONE, is_damaged, awaits_check, is_copying, lacking })

@@ -231,7 +231,7 @@ fn with_compaction(described: DescribedLog, partition: &Partition) -> DescribedL
     if !partition.cleanup().compacts {
         return described;
     }
-    let cleaning = partition.upkeep().cleaning();
+    let cleaning = partition.cleaning();
     let compaction = LogCompaction {
         dirty_bytes: signed(cleaning.dirty_bytes()),
         compacted_at_ms: cleaning.compacted_at().map_or(-1, |at| at.0),

@@ -104,7 +104,7 @@ impl Erasure {
             return ErasureState::Waiting("the topic is not compacted".to_owned());
         }
         let now = Timestamp(node.clock.expiry_ms());
-        let state = replica.upkeep().erase(&self.keys, Offset(wanted.end_offset), now, found_keys);
+        let state = replica.erase(&self.keys, Offset(wanted.end_offset), now, found_keys);
         node.partitions.cleaner.wake();
         match state {
             ErasureState::Waiting(_) if !node.config.cleaner.is_enabled => {

@@ -29,7 +29,7 @@ pub fn handle(call: &Call<'_>, request: SalvageReplicaRequest<'_>, outbox: &mut 
     let committed = request.committed_producers.iter().map(|id| (ProducerId(id), TransactionResult::Commit));
     let aborted = request.aborted_producers.iter().map(|id| (ProducerId(id), TransactionResult::Abort));
     let accepted = (!request.validate_only).then(|| request.lost.iter().map(Range::from).collect());
-    let outcome = replica.upkeep().order_salvage(SalvageOrder { accepted, chosen: committed.chain(aborted).collect() });
+    let outcome = replica.order_salvage(SalvageOrder { accepted, chosen: committed.chain(aborted).collect() });
     let (responder, is_compacted) = (call.responder(), replica.cleanup().compacts);
     HandlerResult::Later(Box::pin(async move {
         let outcome = outcome.await;

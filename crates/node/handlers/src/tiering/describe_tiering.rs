@@ -87,7 +87,7 @@ impl DescribedReplica {
             is_downloaded: agrees
                 && work.downloaded_at.is_some()
                 && work.leaders_local_start.is_none()
-                && partition.tiering().tiering_settings().is_downloading,
+                && partition.tiering_settings().is_downloading,
             problem: None,
         };
         DescribedReplica { topic: Arc::clone(topic), problem: status::problem_of(tiered), figures }

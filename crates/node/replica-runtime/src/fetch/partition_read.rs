@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use host::FileSlice;
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
-use replica::FollowerFetch;
+use replica::{EpochEnd, FollowerFetch, LogComparison, compare_logs};
 use storage::{AbortedTransaction, LogPosition, ReadError, ReadMode, ReadOptions, Verification};
 use wire::messages::fetch as messages;
 use wire::messages::fetch::{EpochEndOffset, FetchPartition, FetchTopic, PartitionData};
@@ -329,11 +329,7 @@ impl PartitionFetchRequest {
     fn check_end_is_known(&self, partition: &Arc<Partition>, sender: &FetchRequester) -> Result<(), ErrorCode> {
         let FetchRequester::Consumer { leaseless_at: Some(now), .. } = sender else { return Ok(()) };
         let is_ahead = self.fetch_offset > partition.high_watermark().offset;
-        if is_ahead && !partition.leading().is_confirmed_leader(*now) {
-            Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)
-        } else {
-            Ok(())
-        }
+        if is_ahead && !partition.is_confirmed_leader(*now) { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER) } else { Ok(()) }
     }
 
     /// Notes the progress of the follower that sent this request, after its partition was read up to `end`. `epoch` is
@@ -361,7 +357,7 @@ impl PartitionFetchRequest {
             log_start: self.log_start_offset,
             leader_end: end.offset,
         };
-        let noted = partition.leading().fetched_by(&fetch, epoch, follower.leader.clock.monotonic());
+        let noted = partition.fetched_by(&fetch, epoch, follower.leader.clock.monotonic());
         noted.map_err(|error_code| match error_code {
             // Only a follower that knows this epoch may hope that this node learns of its replica soon.
             ErrorCode::UNKNOWN_LEADER_EPOCH if self.current_leader_epoch == LeaderEpoch::NONE => {
@@ -388,7 +384,7 @@ impl PartitionFetchRequest {
         let (purpose, verification) = (sender.purpose(), self.verification);
         // A follower also refuses a wrong leader epoch. The read below can't end on an event loop, so this is reached.
         if verification == Verification::All && self.end == ReadUpperBound::LogEnd && mode == ReadMode::MayBlock {
-            partition.leading().verify_from(self.fetch_offset, max_bytes);
+            partition.verify_from(self.fetch_offset, max_bytes);
         }
         let limits = ReadOptions { upper, max_bytes, at_least_one_batch, hint, mode, purpose, verification };
         partition.read_on(demand, self.fetch_offset, limits, sender.reads_committed())
@@ -401,12 +397,13 @@ impl PartitionFetchRequest {
         if epoch.0 < 0 {
             return Ok(None);
         }
-        let end = partition.end_of_epoch(epoch).map_err(|error| append_failure(&error).code)?;
-        let is_in_log = self.fetch_offset >= partition.log_start_offset();
-        let (known, end) = end.filter(|_| is_in_log).ok_or(ErrorCode::OFFSET_OUT_OF_RANGE)?;
-        // The client has records of an epoch that this log lacks, or more records of a shared epoch than this log.
-        let diverges = known < epoch || end < self.fetch_offset;
-        Ok(diverges.then_some(EpochEndOffset { epoch: known.0, end_offset: end.0 }))
+
+        let own = partition.end_of_epoch(epoch).map_err(|error| append_failure(&error).code)?;
+        match compare_logs(EpochEnd { epoch, end: self.fetch_offset }, own, partition.log_start_offset()) {
+            LogComparison::Agree => Ok(None),
+            LogComparison::Diverge(own) => Ok(Some(EpochEndOffset { epoch: own.epoch.0, end_offset: own.end.0 })),
+            LogComparison::OutOfRange => Err(ErrorCode::OFFSET_OUT_OF_RANGE),
+        }
     }
 }
 

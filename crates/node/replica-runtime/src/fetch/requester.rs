@@ -161,11 +161,9 @@ impl FetchRequester {
         match self {
             // Clients stay with a follower for five minutes, even if it gets no records.
             FetchRequester::Consumer { has_rack: true, .. } if !partition.is_led_here() => {
-                partition.following().leader_while_out_of_sync()
+                partition.follower_status().leader_while_out_of_sync
             }
-            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => {
-                partition.leading().closest_of(nearer, offset)
-            }
+            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => partition.closest_of(nearer, offset),
             _ => None,
         }
     }
@@ -185,7 +183,7 @@ impl FetchRequester {
             && follower.is_throttled(partition)
         {
             let LeaderFetchContext { clock, throttles, .. } = &follower.leader;
-            throttles.leader.spend_for_replica(bytes, partition.leading().is_in_sync(follower.id), clock.monotonic());
+            throttles.leader.spend_for_replica(bytes, partition.is_in_sync(follower.id), clock.monotonic());
         }
     }
 }
@@ -197,11 +195,11 @@ impl FollowerBroker {
         let LeaderFetchContext { clock, throttles, .. } = &self.leader;
         self.is_throttled(partition)
             && throttles.leader.pause(clock.monotonic()).is_some()
-            && !partition.leading().is_in_sync(self.id)
+            && !partition.is_in_sync(self.id)
     }
 
     fn is_throttled(&self, partition: &Arc<Partition>) -> bool {
-        partition.leading().is_throttled_leader(self.leader.id)
+        partition.is_throttled_leader(self.leader.id)
     }
 }
 

@@ -442,7 +442,7 @@ impl SessionPartition {
     /// records.
     fn is_awaited(&self, sender: &FetchRequester) -> bool {
         let FetchRequester::Follower(follower) = sender else { return false };
-        self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.leading().awaits_fetch(follower.id))
+        self.partition.as_ref().ok().and_then(Weak::upgrade).is_some_and(|one| one.awaits_fetch(follower.id))
     }
 
     /// Notes what the client learns from a response that contains `read`.
@@ -488,7 +488,7 @@ impl SessionPartition {
         self.registration.is_some()
             && is_known
             && is_served
-            && partition.following().leader_while_out_of_sync().is_none()
+            && partition.follower_status().leader_while_out_of_sync.is_none()
     }
 
     fn count_sent(&self, sender: &FetchRequester, bytes: u64) {

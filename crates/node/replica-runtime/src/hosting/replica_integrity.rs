@@ -15,6 +15,7 @@ use metadata::Image;
 use metadata::decide::{RefutedElection, ReplicaLogs, may_have_moved};
 use parking_lot::{Mutex, MutexGuard};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
+use replica::Assignment;
 use storage::{FlushEveryMessageTopics, LastShutdown, LogDir, ReplicaDurabilityMarker};
 
 use crate::view::{View, ViewMark};
@@ -60,10 +61,7 @@ impl PossiblyIncompleteReplicas {
 /// only at the topics that have changed `since`.
 pub fn refuted_elections(view: &View, since: &ViewMark) -> Vec<RefutedElection> {
     let partitions = view.topics_since(since).into_iter().flat_map(|topic| topic.open_partitions());
-    partitions
-        .filter_map(|open| open.following().refuted_election())
-        .filter(|election| election.is_update(view.image()))
-        .collect()
+    partitions.filter_map(|open| open.refuted_election()).filter(|election| election.is_update(view.image())).collect()
 }
 
 /// The keeper of a broker's doubtful replicas, and of the notes about them in its log directories.
@@ -200,11 +198,8 @@ impl ReplicaDataLossTracker {
         self.note(image, synced);
     }
 
-    /// Returns whether the metadata say that this broker had all committed records of `partition`, although it does not
-    /// copy or lead it at the moment.
     fn is_relied_on(&self, partition: &metadata::Partition) -> bool {
-        let is_in_sync = partition.leader.is_some() && partition.isr.contains(&self.broker);
-        partition.replicas.len() > 1 && partition.had_all_records(self.broker) && !is_in_sync
+        Assignment { own: self.broker, partition }.is_relied_on()
     }
 
     /// Returns whether `partition` waits for the log of this broker, which a lost decision may have moved away.

@@ -114,7 +114,7 @@ fn publish(hosting: &mut HostedLogs, view: &View, image: Image) -> View {
     hosting.retire(view, &image, Duration::ZERO);
     let opened = hosting.open(view, &image);
     let next = view.next(image, opened);
-    hosting.follow_leaders(view, &next);
+    hosting.assign_roles(view, &next);
     next
 }
 

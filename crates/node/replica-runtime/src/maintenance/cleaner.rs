@@ -160,7 +160,7 @@ impl Cleaner {
     fn seal_overdue(&self) {
         let (view, now) = (self.published.load_full(), Timestamp(self.clock.expiry_ms()));
         let partitions = view.topics().flat_map(|topic| topic.open_partitions());
-        partitions.filter(|one| one.cleanup().compacts).for_each(|one| one.upkeep().seal_overdue(now));
+        partitions.filter(|one| one.cleanup().compacts).for_each(|one| one.seal_overdue(now));
     }
 
     /// Returns whether the metadata may have lost a change of `cleanup.policy`.
@@ -175,13 +175,13 @@ impl Cleaner {
         let now = Timestamp(self.clock.expiry_ms());
         let Some(partition) = self.dirtiest(now, postponed).filter(|_| !self.is_rolled_back()) else { return false };
         // Another thread may have taken the log since the search. `true` makes this one search again at once.
-        if !partition.upkeep().cleaning().claim(partition.reader(), self.clock.monotonic()) {
+        if !partition.cleaning().claim(partition.reader(), self.clock.monotonic()) {
             return true;
         }
         // The search may have waited for the flushes of other logs, while this one was truncated.
-        let part = partition.upkeep().dirty_part(now).ok().filter(|part| part.dirty_bytes > 0);
+        let part = partition.dirty_part(now).ok().filter(|part| part.dirty_bytes > 0);
         let is_clean = part.is_some_and(|part| self.clean(&partition, part, settings));
-        partition.upkeep().cleaning().release();
+        partition.cleaning().release();
         if !is_clean {
             postponed.push(partition);
         }
@@ -194,25 +194,25 @@ impl Cleaner {
         let mut dirtiest: Option<(CompactionCandidate, &Arc<Partition>)> = None;
         let is_free = |one: &&Arc<Partition>| {
             let is_postponed = postponed.iter().any(|other| Arc::ptr_eq(one, other));
-            !is_postponed && one.upkeep().cleaning().is_free(one.reader(), monotonic)
+            !is_postponed && one.cleaning().is_free(one.reader(), monotonic)
         };
         let compacted = view.topics().flat_map(|topic| topic.open_partitions()).filter(is_free);
         let compacted: Vec<_> = compacted.filter(|one| one.cleanup().compacts && !one.dir().failed()).collect();
         // Only records on disk may replace others. The flush threads sync several logs at a time.
         compacted.iter().for_each(|partition| partition.flush_rolled());
         for partition in compacted {
-            partition.upkeep().await_rolled();
-            let part = match partition.upkeep().dirty_part(now) {
+            partition.await_rolled();
+            let part = match partition.dirty_part(now) {
                 Ok(part) => part,
                 Err(error) => {
                     self.set_aside(partition, &error.into());
                     continue;
                 }
             };
-            partition.upkeep().cleaning().note_dirty(part.dirty_bytes);
+            partition.cleaning().note_dirty(part.dirty_bytes);
             let candidate = CompactionCandidate { ratio: part.ratio(), overdue_ms: part.overdue_ms };
             let is_dirtier = dirtiest.as_ref().is_none_or(|(other, _)| candidate.is_dirtier_than(other));
-            if part.dirty_bytes > 0 && candidate.is_due(partition.upkeep().min_dirty_ratio()) && is_dirtier {
+            if part.dirty_bytes > 0 && candidate.is_due(partition.min_dirty_ratio()) && is_dirtier {
                 dirtiest = Some((candidate, partition));
             }
         }
@@ -223,7 +223,7 @@ impl Cleaner {
     fn clean(&self, partition: &Partition, part: DirtyLogRange, settings: &CleanerConfig) -> bool {
         let trusted = self.clock.trusted_ms();
         let now = Timestamp(trusted.unwrap_or_else(|| self.clock.stamp_ms()));
-        let Some(compaction) = partition.upkeep().compaction() else { return false };
+        let Some(compaction) = partition.compaction() else { return false };
         let compaction = if trusted.is_some() { compaction } else { compaction.keeping_deletions(true) };
         let (threads, mut secret) = (settings.threads.clamp(1, THREADS_MAX), [0; 16]);
         // A fresh secret for each run, so that no producer can choose keys whose hashes collide.
@@ -235,7 +235,7 @@ impl Cleaner {
             // One half for reading, one for writing.
             buffer_bytes: (settings.buffer_bytes / threads as u32 / 2).max(BUFFER_BYTES_MIN),
         };
-        let (rules, pace) = (partition.upkeep().compaction_rules(), |bytes| self.pace(bytes));
+        let (rules, pace) = (partition.compaction_rules(), |bytes| self.pace(bytes));
         let began = self.clock.monotonic();
         let log = partition.reader().log_name();
         match compaction.run(&CompactionOptions { part, rules, memory, now, secret, pace: &pace }) {
@@ -252,10 +252,10 @@ impl Cleaner {
                 );
                 self.metrics.compactions.fetch_add(1, Relaxed);
                 self.metrics.compacted_away_bytes.fetch_add(bytes_before.saturating_sub(bytes_after), Relaxed);
-                if partition.upkeep().cleaning().is_uncleanable() {
+                if partition.cleaning().is_uncleanable() {
                     tracing::info!(log, "the log can be compacted again");
                 }
-                partition.upkeep().cleaning().note_compacted(Timestamp(self.clock.now_ms()));
+                partition.cleaning().note_compacted(Timestamp(self.clock.now_ms()));
                 // Stores how far the log is compacted now, instead of at the next periodic checkpoint.
                 if let Err(error) = partition.dir().checkpoints().write_checkpoints() {
                     tracing::warn!(
@@ -286,7 +286,7 @@ impl Cleaner {
             return;
         }
         let reader = partition.reader();
-        if partition.upkeep().cleaning().set_aside(error, reader, self.clock.monotonic()) {
+        if partition.cleaning().set_aside(error, reader, self.clock.monotonic()) {
             tracing::error!(log = reader.log_name(), %error,
                 "the log can't be compacted; it keeps all records, and the broker tries again after a growing \
                  pause, or once the log has changed");

@@ -154,7 +154,7 @@ impl PeriodicTasks {
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
             PeriodicTaskKind::FlushJournal => self.dir.expire_flush_journal(),
             PeriodicTaskKind::Retention => self.apply_retention(jumps, &ViewMark::default()),
-            PeriodicTaskKind::Producers => self.each(|partition| partition.upkeep().expire_producers(expiry)),
+            PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(expiry)),
             PeriodicTaskKind::Trust => self.each(|partition| partition.reader().age_trust()),
             PeriodicTaskKind::Checkpoints => self.write_checkpoints(),
             PeriodicTaskKind::OpenOffline => {
@@ -223,7 +223,7 @@ impl PeriodicTasks {
         // Each jump is reported once, and concerns all logs.
         let since = if set_ahead_ms > 0 { &ViewMark::default() } else { since };
         let expired = self.partitions(&view, since).filter_map(|(topic, partition)| {
-            let noted = partition.upkeep().mark_expired(trusted, set_ahead_ms);
+            let noted = partition.mark_expired(trusted, set_ahead_ms);
             Some((topic, partition, unless_retired(topic, partition, noted)?))
         });
         let expired: Vec<_> = expired.collect();
@@ -239,11 +239,11 @@ impl PeriodicTasks {
             );
         }
         for (topic, partition, start) in expired {
-            let removed = partition.advance_start(start, &partition.upkeep().retention()).map_err(RetentionError::from);
+            let removed = partition.advance_start(start, &partition.retention()).map_err(RetentionError::from);
             let Some(removed) = unless_retired(topic, partition, removed) else { continue };
             self.metrics.retention_deleted_files.fetch_add(removed.len() as u64, Ordering::Relaxed);
             // Delayed, because responses on their way may still read the segments.
-            let due = self.clock.monotonic().saturating_add(partition.upkeep().file_delete_delay());
+            let due = self.clock.monotonic().saturating_add(partition.file_delete_delay());
             removed.into_iter().for_each(|path| self.trash.add(path, due));
         }
         deletion::report_sums(self.clock.monotonic());
@@ -283,8 +283,8 @@ impl PeriodicTasks {
         }
         self.each(|partition| {
             partition.note_high_watermark();
-            partition.upkeep().write_indexes();
-            partition.upkeep().update_inventory();
+            partition.write_indexes();
+            partition.update_inventory();
             // The flush runs in the background. Its recovery point gets into the next checkpoint.
             partition.flush_rolled();
         });

@@ -210,11 +210,11 @@ impl Scrubber {
         for partition in self.partitions() {
             let log = partition.reader().log_name();
             // Somebody has met damage, and could not locate all of it.
-            let is_suspect = partition.upkeep().cleaning().take_suspicion();
+            let is_suspect = partition.cleaning().take_suspicion();
             if is_suspect {
-                partition.upkeep().seal_for_scrub();
+                partition.seal_for_scrub();
             }
-            suspects.extend(partition.upkeep().cleaning().awaits_check().then(|| Arc::clone(&partition)));
+            suspects.extend(partition.cleaning().awaits_check().then(|| Arc::clone(&partition)));
             let end = partition.reader().end();
             bytes += u64::from(end.position);
             let again_at = unchecked.contains(&key(&partition, end.segment)).then_some(now);
@@ -250,7 +250,7 @@ impl Scrubber {
             }
             self.note_progress(at);
         }
-        suspects.iter().for_each(|partition| partition.upkeep().cleaning().note_checked());
+        suspects.iter().for_each(|partition| partition.cleaning().note_checked());
         now
     }
 
@@ -280,8 +280,8 @@ impl Scrubber {
         backlog: &mut Backlog,
         interval: Duration,
     ) -> io::Result<()> {
-        let Some(scrub) = partition.upkeep().scrub() else { return Ok(()) };
-        let throttle = if partition.upkeep().cleaning().awaits_check() { &self.repairs } else { &self.checks };
+        let Some(scrub) = partition.scrub() else { return Ok(()) };
+        let throttle = if partition.cleaning().awaits_check() { &self.repairs } else { &self.checks };
         let shared_backlog = RefCell::new(&mut *backlog);
         let pace = |bytes| {
             // One check may take a quarter of an hour, and clients may wait for a repair.
@@ -293,7 +293,7 @@ impl Scrubber {
         };
         if base_offset == partition.reader().end().segment {
             if scrub.finds_damage_in_active_segment(Timestamp(self.clock.now_ms() - IDLE_MS), &pace)? {
-                partition.upkeep().cleaning().suspect();
+                partition.cleaning().suspect();
             }
         } else if let Some(damaged) = scrub.check(base_offset, &pace)? {
             report(partition, &damaged);

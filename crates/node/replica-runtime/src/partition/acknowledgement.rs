@@ -1,6 +1,5 @@
 //! Decides when the records of a partition are safe, and wakes the requests that wait for that.
 
-use std::sync::atomic::Ordering;
 use std::task::Context;
 
 use net::wake::Wake;
@@ -42,13 +41,13 @@ impl Partition {
             return Some(Err(PartitionAppendError::NotLeader));
         }
         // A failed sync is final: the kernel may have dropped the pages, and a later sync would not say so.
-        let failed = !is_durable && point.durable.0 <= self.flush_failed_below.load(Ordering::Acquire);
+        let failed = !is_durable && self.flusher.has_failed(point.durable);
         failed.then_some(Err(PartitionAppendError::NotDurable))
     }
 
     /// Returns whether this node has led the partition without a break since `point` was taken.
     pub fn has_led_since(&self, point: &AckCondition) -> bool {
-        self.leadership.tenure() == point.tenure
+        self.role.tenure() == point.tenure
     }
 
     /// Registers the task of `cx`, which is woken when the partition may have reached `point`. The caller must call
@@ -59,14 +58,18 @@ impl Partition {
         let lacks_flush = self.reader.durable_end().offset < point.durable;
         let missing = point.committed.filter(|until| self.high_watermark().offset < *until);
         AckWaiter {
-            for_flush: lacks_flush.then(|| self.flush_waiters.register(last(point.durable), Wake::of(cx))),
+            for_flush: lacks_flush.then(|| self.flusher.waiters().register(last(point.durable), Wake::of(cx))),
             for_high_watermark: missing.map(|until| self.fetch_waiters.register(last(until), Wake::of(cx))),
         }
     }
 
     /// Removes the registrations of a request, so that the partition no longer wakes it.
     pub fn withdraw(&self, waiter: AckWaiter) {
-        waiter.for_flush.into_iter().for_each(|id| self.flush_waiters.withdraw(id));
-        waiter.for_high_watermark.into_iter().for_each(|id| self.fetch_waiters.withdraw(id));
+        if let Some(id) = waiter.for_flush {
+            self.flusher.waiters().withdraw(id);
+        }
+        if let Some(id) = waiter.for_high_watermark {
+            self.fetch_waiters.withdraw(id);
+        }
     }
 }

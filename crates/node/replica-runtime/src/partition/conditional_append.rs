@@ -4,12 +4,13 @@
 use std::sync::Arc;
 
 use record::{Offset, ProducedBatch, Timestamp};
+use replica::Leadership;
 use storage::AppendOutcomes;
 
 use super::Partition;
 use super::ack_point::AckCondition;
 use super::errors::PartitionAppendError;
-use super::leadership::{Leadership, LeadershipTenure};
+use super::leadership::LeadershipTenure;
 
 impl Partition {
     /// Appends `batch`, which has no producer id, if the log ends at `log_end` and this node has led the partition
@@ -29,8 +30,8 @@ impl Partition {
         let (batches, mut outcomes) = ([batch], AppendOutcomes::new());
         let written = self.log.with(|log| {
             // Checked under the lock of the log, which each other append and each change of the leadership hold too.
-            let Leadership { epoch, is_here } = self.leadership.load();
-            if !is_here || self.leadership.tenure() != tenure {
+            let Leadership { epoch, is_here } = self.role.leadership();
+            if !is_here || self.role.tenure() != tenure {
                 return Err(PartitionAppendError::NotLeader);
             }
             self.check_writable()?;
@@ -45,7 +46,7 @@ impl Partition {
         let Some((appended, end)) = written else { return Ok(None) };
         self.log_has_grown();
         appended?;
-        self.flush_queue.add(self);
+        self.request_flush();
         Ok(Some(AckCondition { durable: end, committed: self.replication.get().map(|_| end), tenure }))
     }
 }

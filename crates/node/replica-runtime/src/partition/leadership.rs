@@ -2,46 +2,14 @@
 
 use std::sync::atomic::Ordering;
 
+use record::LeaderEpoch;
 use record::sync::AtomicU64;
-use record::{BrokerId, LeaderEpoch};
-use wire::ErrorCode;
-
-/// The leadership of a partition, as the node with one of its replicas knows it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Leadership {
-    /// The leader epoch of the partition, which rises with each election.
-    pub epoch: LeaderEpoch,
-    /// `true` when this node leads the partition in `epoch`; `false` when another broker does, or none.
-    pub is_here: bool,
-}
+use replica::Leadership;
 
 /// One unbroken time in which this node leads a partition, or doesn't, also across several leader epochs. While a
 /// tenure lasts, no other leader changes the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeadershipTenure(u32);
-
-impl Leadership {
-    /// The leadership of a partition whose metadata this node doesn't know yet.
-    pub const UNKNOWN: Leadership = Leadership { epoch: LeaderEpoch::NONE, is_here: false };
-
-    /// Returns the leadership that the cluster metadata states for `partition`, as the node `this` has to apply it.
-    pub fn of(partition: &metadata::Partition, this: BrokerId) -> Leadership {
-        Leadership { epoch: partition.leader_epoch, is_here: partition.leader == Some(this) }
-    }
-
-    /// Compares the leader epoch with the one that a client knows; -1 matches every other.
-    ///
-    /// # Errors
-    /// FENCED_LEADER_EPOCH when the client knows an older epoch, and UNKNOWN_LEADER_EPOCH when it knows a newer one.
-    pub fn check_epoch(self, known: LeaderEpoch) -> Result<(), ErrorCode> {
-        match known {
-            LeaderEpoch::NONE => Ok(()),
-            older if older < self.epoch => Err(ErrorCode::FENCED_LEADER_EPOCH),
-            newer if newer > self.epoch => Err(ErrorCode::UNKNOWN_LEADER_EPOCH),
-            _ => Ok(()),
-        }
-    }
-}
 
 /// A leadership that one thread changes while others read it. The high half is the leader epoch. The low half is the
 /// number of the tenure, which is odd while this node leads.

@@ -3,51 +3,49 @@
 //! Retention and DeleteRecords take two steps. The first one notes the new log start offset. Once the log directory has
 //! written its checkpoints, the new start survives a crash, and the second step removes the records.
 
-use crate::partition::Upkeep;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use deletion::Reason;
 use record::{LeaderEpoch, Offset, Timestamp};
+use replica::{EpochEnd, end_of_epoch};
 use storage::{AppendError, LogDir};
 
 use super::Partition;
 use super::errors::{DeleteRecordsError, PartitionAppendError, RetentionError};
 
-impl Upkeep<'_> {
+impl Partition {
     /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand,
     /// stores it for the next checkpoint if it is a higher one, and returns it. [`Partition::advance_start`] takes the
     /// second step. `set_ahead_ms` is the time by which somebody has set the wall clock ahead since the last call.
     ///
     /// `now` is `None` while the clock is in doubt. Then only `retention.bytes` applies.
-    pub fn mark_expired(self, now: Option<Timestamp>, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
-        let settings = self.0.settings.load();
-        let noted = self.0.log.with(|log| now.map_or(Ok(Offset(0)), |now| log.note_written(now, set_ahead_ms)))?;
+    pub fn mark_expired(&self, now: Option<Timestamp>, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
+        let settings = self.settings.load();
+        let noted = self.log.with(|log| now.map_or(Ok(Offset(0)), |now| log.note_written(now, set_ahead_ms)))?;
         let now = now.unwrap_or(Timestamp(i64::MIN));
         let written_before = noted.map_err(PartitionAppendError::from)?;
         // A mirror gets its start from its link. Its configs may be older than the source's, which may keep more.
         if settings.topic.mirror.is_some() {
-            return Ok(self.0.log_start_offset());
+            return Ok(self.log_start_offset());
         }
         // Never beyond the high watermark: records that are not committed don't expire.
-        let start = self.0.reader.retained_from(&settings.log, now, written_before, self.0.high_watermark().offset)?;
-        let start = self.0.retained_with_remote(start, &settings.log, now)?;
-        if start > self.0.log_start_offset() {
+        let start = self.reader.retained_from(&settings.log, now, written_before, self.high_watermark().offset)?;
+        let start = self.retained_with_remote(start, &settings.log, now)?;
+        if start > self.log_start_offset() {
             // Retention must free space when the disk is full. After a crash the records expire again.
-            let _ = self.0.note_remote_start(start);
-            self.0.note_start(start)?;
+            let _ = self.note_remote_start(start);
+            self.note_start(start)?;
         }
         Ok(start)
     }
 
     /// Returns the reason for which records of the partition expire.
-    pub fn retention(self) -> Reason {
-        let settings = self.0.settings.load();
+    pub fn retention(&self) -> Reason {
+        let settings = self.settings.load();
         Reason::Retention { ms: settings.log.retention_ms, bytes: settings.log.retention_bytes }
     }
-}
 
-impl Partition {
     /// Takes the first step of DeleteRecords: stores `before` as the new log start offset for the next checkpoint.
     /// [`Partition::advance_start`] takes the second step.
     pub fn mark_deleted(&self, before: Offset) -> Result<(), DeleteRecordsError> {
@@ -119,19 +117,19 @@ impl Partition {
 
     /// Stores the partition's high watermark for the next checkpoint of the log directory.
     pub fn note_high_watermark(&self) {
-        // A partition whose log was taken away has nothing to note. The note is made in memory; only the first one
-        // reads the checkpoint file, and if that fails, writing the checkpoint fails too and is reported.
-        let _ = self.log.with(|log| {
+        self.log.with_replica(|log, follower| {
+            let Some(log) = log else { return };
             // A truncation lowers the high watermark only after it has released the log.
             let high_watermark = self.high_watermark().offset.min(self.reader.end().offset);
-            // After a clean shutdown the next process trusts the checkpoint, which may still be too low.
-            if let Some(mut copy) = self.replication.get().map(|replication| replication.follower_state())
-                && copy.may_be_committed > high_watermark
-                && !copy.is_noted
+            if let Some(follower) = follower
+                && let Some(end) = follower.poll_committed_end(high_watermark)
+                && log.note_may_be_committed(end).is_ok()
             {
-                copy.is_noted = log.note_may_be_committed(copy.may_be_committed).is_ok();
+                follower.handle_committed_end_stored();
             }
-            self.dir.checkpoints().note_high_watermark(log.name(), high_watermark)
+            // The note is made in memory. Only the first one reads the checkpoint file, and if that fails, writing the
+            // checkpoint fails too and is reported.
+            let _ = self.dir.checkpoints().note_high_watermark(log.name(), high_watermark);
         });
     }
 
@@ -153,22 +151,17 @@ impl Partition {
     /// Returns the partition's largest leader epoch that is not above `epoch`, with its end offset (KIP-101, KIP-279);
     /// `None` when `epoch` is -1 or above this leader's. An epoch below the first one of the log ends at the log start
     /// offset.
-    pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, PartitionAppendError> {
-        let present = self.leader_epoch();
+    pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<Option<EpochEnd>, PartitionAppendError> {
         // The end is read before the epochs, so that these cover all records below it.
-        let (epochs, end) = (self.log.epochs()?, self.reader.end().offset);
-        Ok(match epoch {
-            LeaderEpoch::NONE => None,
-            newer if newer > present => None,
-            current if current == present => Some((current, end)),
-            // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log
-            // end.
-            older => {
-                let local = epochs.end_of(older, end).unwrap_or((older, self.local_start()));
-                let manifest = self.manifest_with(local.1 + -1).filter(|manifest| manifest.end >= local.1);
-                Some(manifest.map_or(local, |manifest| manifest.end_of_epoch(older, local.1)))
+        let present = EpochEnd { epoch: self.leader_epoch(), end: self.reader.end().offset };
+        let epochs = self.log.epochs()?;
+        Ok(end_of_epoch(epoch, present, || {
+            let (local_epoch, end) = epochs.end_of(epoch, present.end).unwrap_or((epoch, self.local_start()));
+            match self.manifest_with(end + -1) {
+                Some(manifest) if manifest.end >= end => manifest.end_of_epoch(epoch, end).into(),
+                _ => EpochEnd { epoch: local_epoch, end },
             }
-        })
+        }))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Guards the log of a partition with a lock, and keeps a state that readers see without the lock.
+//! Guards the log of a partition and its [`Follower`] with one lock, and keeps their state for readers without the lock.
 //!
 //! ```text
 //! InUse ---> Moved      the log now lies in another log directory, or on other brokers
@@ -10,19 +10,32 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard};
 
-use record::sync::{AtomicU8, PoisoningMutex};
+use arc_swap::ArcSwapOption;
+use record::sync::{AtomicU8, AtomicU64, PoisoningMutex};
+use replica::{Follower, FollowerStatus};
 use storage::{EpochReader, Log, LogDir};
 
 use super::errors::PartitionAppendError;
 
 /// The log of a partition for appends, behind a lock. It is gone once the partition is out of service.
 pub struct LogLock {
-    /// The log of the partition; `Some` in the state `LogState::InUse` and in no other.
-    log: PoisoningMutex<Option<Log>>,
-    /// The state of the partition's log, as the number of a `LogState`. It changes only while `log` is locked.
+    replica: PoisoningMutex<LockedReplica>,
+    /// The state of the partition's log, as the number of a `LogState`. It changes only while `replica` is locked.
     state: AtomicU8,
+    /// The status of the follower, if there is one. It changes only while `replica` is locked.
+    follower_status: ArcSwapOption<FollowerStatus>,
+    /// The number of times that records were removed from the end of the log.
+    truncations: AtomicU64,
     epochs: EpochReader,
     dir: Arc<LogDir>,
+}
+
+/// The parts of a replica that change together.
+struct LockedReplica {
+    /// The log of the partition; `Some` in the state `LogState::InUse` and in no other.
+    log: Option<Log>,
+    /// The state of the replica as a follower; `None` as long as the partition has had no other replica.
+    follower: Option<Box<Follower>>,
 }
 
 /// The state of a partition's log, which decides whether requests can use it.
@@ -58,8 +71,14 @@ pub enum OutOfServiceLog {
 impl LogLock {
     /// Puts `log` behind a lock, in the state [`LogState::InUse`].
     pub fn new(log: Log) -> LogLock {
-        let (epochs, dir) = (log.epoch_reader(), Arc::clone(log.dir()));
-        LogLock { log: PoisoningMutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8), epochs, dir }
+        LogLock {
+            epochs: log.epoch_reader(),
+            dir: Arc::clone(log.dir()),
+            replica: PoisoningMutex::new(LockedReplica { log: Some(log), follower: None }),
+            state: AtomicU8::new(LogState::InUse as u8),
+            follower_status: ArcSwapOption::empty(),
+            truncations: AtomicU64::new(0),
+        }
     }
 
     /// Returns the state of the partition's log without taking the lock.
@@ -84,18 +103,50 @@ impl LogLock {
     /// # Errors
     /// The log is not in use any more.
     pub fn with<R>(&self, work: impl FnOnce(&mut Log) -> R) -> Result<R, PartitionAppendError> {
-        self.dir.timed(|| match &mut *self.lock() {
+        self.dir.timed(|| match &mut self.lock().log {
             Some(log) => Ok(work(log)),
             None => Err(self.state().error()),
         })
     }
 
+    /// Calls `work` with the log and the follower while holding their lock, and publishes the follower's status. The
+    /// log is `None` if it is not in use any more.
+    pub fn with_replica<R>(&self, work: impl FnOnce(Option<&mut Log>, &mut Option<Box<Follower>>) -> R) -> R {
+        self.dir.timed(|| {
+            let LockedReplica { log, follower } = &mut *self.lock();
+            let before = follower.as_deref().map(Follower::status);
+            let result = work(log.as_mut(), follower);
+
+            let after = follower.as_deref().map(Follower::status);
+            if after != before {
+                self.follower_status.store(after.map(Arc::new));
+            }
+            result
+        })
+    }
+
+    /// Returns the status of the follower without taking the lock.
+    pub fn follower_status(&self) -> FollowerStatus {
+        self.follower_status.load().as_deref().copied().unwrap_or_default()
+    }
+
+    /// Counts a removal of records from the end of the log. The caller holds the lock.
+    pub fn count_truncation(&self) {
+        self.truncations.fetch_add(1, Ordering::SeqCst);
+    }
+
+    /// Returns the number of calls of [`LogLock::count_truncation`].
+    pub fn truncations(&self) -> u64 {
+        self.truncations.load(Ordering::SeqCst)
+    }
+
     /// Takes the partition's log out of service permanently, and returns the log if the partition still has it. `next`
     /// is the reason: [`LogState::Retired`], or [`LogState::Moved`] to other brokers.
     pub fn retire(&self, next: LogState) -> OutOfServiceLog {
-        let mut log = self.lock();
+        let mut replica = self.lock();
         // Taken and marked under one lock, so that whoever finds no log also finds the reason.
-        let (before, taken) = (self.state(), log.take());
+        let before = self.state();
+        let taken = replica.log.take();
         if let LogState::InUse | LogState::Broken = before {
             self.set(next);
         }
@@ -109,8 +160,8 @@ impl LogLock {
     /// Takes the log away, to be replaced by its copy in another log directory. Returns `None`, and changes nothing,
     /// when the log is not in use.
     pub fn take_to_move(&self) -> Option<Log> {
-        let mut log = self.lock();
-        let taken = log.take()?;
+        let mut replica = self.lock();
+        let taken = replica.log.take()?;
         self.set(LogState::Moved);
         Some(taken)
     }
@@ -120,14 +171,14 @@ impl LogLock {
         self.state.store(state as u8, Ordering::SeqCst);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<Log>> {
-        self.log.lock().unwrap_or_else(|poisoned| {
-            let mut log = poisoned.into_inner();
+    fn lock(&self) -> MutexGuard<'_, LockedReplica> {
+        self.replica.lock().unwrap_or_else(|poisoned| {
+            let mut replica = poisoned.into_inner();
             // The mutex stays poisoned, so this runs again after the log was given up.
-            if log.take().is_some() {
+            if replica.log.take().is_some() {
                 self.set(LogState::Broken);
             }
-            log
+            replica
         })
     }
 }

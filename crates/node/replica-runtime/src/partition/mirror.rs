@@ -2,7 +2,7 @@
 
 mod offset_floor;
 
-use crate::partition::Importing;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use config::MirrorPhase;
@@ -11,36 +11,34 @@ use record::{Offset, Timestamp};
 use super::restore::RestoreError;
 use super::{AckCondition, Partition, PartitionAppendError};
 
-impl Importing<'_> {
+impl Partition {
     /// Has a flush thread sync the whole log of the mirror, unless it is on disk already.
-    pub fn request_mirror_sync(self) {
-        if self.0.reader.durable_end().offset < self.0.reader.end().offset {
-            self.0.flush_queue.add(self.0);
+    pub fn request_mirror_sync(self: &Arc<Self>) {
+        if self.reader.durable_end().offset < self.reader.end().offset {
+            self.request_flush();
         }
     }
 
     /// Lets the cleaner compact the mirror's records below `end`.
-    pub fn allow_mirror_compaction(self, end: Offset) {
-        self.0.cleaning.mirror_limit.store(end.0, Ordering::Release);
+    pub fn allow_mirror_compaction(&self, end: Offset) {
+        self.cleaning().mirror_limit.store(end.0, Ordering::Release);
     }
 
-    /// Appends `batches` like [`Importing::append_restored`], if the mirror copies and ends at `log_end`. Blocks.
+    /// Appends `batches` like [`Partition::append_restored`], if the mirror copies and ends at `log_end`. Blocks.
     ///
     /// # Errors
     /// The log is unchanged, except after an error of the disk.
     pub fn append_mirrored(
-        self,
+        self: &Arc<Self>,
         log_end: Offset,
         batches: &mut [u8],
         now: Timestamp,
     ) -> Result<(Offset, AckCondition), RestoreError> {
         let check =
-            || (self.0.mirror_phase() == Some(MirrorPhase::Copying)).then_some(()).ok_or(RestoreError::NotMirroring);
-        self.0.append_at_own_offsets(log_end, batches, now, &check)
+            || (self.mirror_phase() == Some(MirrorPhase::Copying)).then_some(()).ok_or(RestoreError::NotMirroring);
+        self.append_at_own_offsets(log_end, batches, now, &check)
     }
-}
 
-impl Partition {
     /// Returns the phase of the mirror; `None` if the topic is no mirror.
     pub fn mirror_phase(&self) -> Option<MirrorPhase> {
         self.settings.load().topic.mirror
@@ -48,13 +46,13 @@ impl Partition {
 
     /// Returns the offset from which a mirror must not be compacted yet; the largest offset for other topics.
     pub(super) fn mirror_compaction_limit(&self) -> Offset {
-        Offset(self.mirror_phase().map_or(i64::MAX, |_| self.cleaning.mirror_limit.load(Ordering::Acquire)))
+        Offset(self.mirror_phase().map_or(i64::MAX, |_| self.cleaning().mirror_limit.load(Ordering::Acquire)))
     }
 
     /// Checks that the next offset of the log is free for producers. The caller holds the lock of the log.
     #[inline]
     pub(super) fn check_writable(&self) -> Result<(), PartitionAppendError> {
-        if !self.has_given_offsets.load(Ordering::Acquire) {
+        if !self.settings.has_given_offsets() {
             return Ok(());
         }
         Err(match self.mirror_phase() {

@@ -3,19 +3,17 @@
 //! Only a topic with the config `ottla.unfinished.restore` takes such batches. It serves no producers or consumers, so
 //! nothing else takes offsets in its logs, and nobody mistakes a part of its records for all.
 
-use crate::partition::Importing;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use record::{
     Batch, BatchHeader, LeaderEpoch, Offset, ProducerId, ReplicatedBatchError, ReplicatedBatches, STAMP_LEN, Timestamp,
 };
+use replica::Leadership;
 use storage::AppendAsFollowerError;
 
 use super::Partition;
 use super::ack_point::AckCondition;
 use super::errors::PartitionAppendError;
-use super::leadership::Leadership;
 
 /// Batches from a backup for one partition.
 pub struct RestoredBatches {
@@ -53,32 +51,30 @@ pub enum RestoreError {
     Partition(#[from] PartitionAppendError),
 }
 
-impl Importing<'_> {
+impl Partition {
     /// Appends `batches` at their own offsets, in the present leader epoch. Returns the end of the log, and the state
     /// that the partition must reach before a client may learn of that end. Blocks.
     ///
     /// # Errors
     /// The log is unchanged, except after an error of the disk.
     pub fn append_restored(
-        self,
+        self: &Arc<Self>,
         batches: RestoredBatches,
         now: Timestamp,
     ) -> Result<(Offset, AckCondition), RestoreError> {
         let RestoredBatches { log_end, mut bytes, flush } = batches;
-        let check = || self.0.is_being_restored().then_some(()).ok_or(RestoreError::NotBeingRestored);
-        let (end, mut point) = self.0.append_at_own_offsets(log_end, &mut bytes, now, &check)?;
+        let check = || self.is_being_restored().then_some(()).ok_or(RestoreError::NotBeingRestored);
+        let (end, mut point) = self.append_at_own_offsets(log_end, &mut bytes, now, &check)?;
         if flush {
             point.durable = end;
-            self.0.flush_queue.add(self.0);
+            self.request_flush();
         }
         Ok((end, point))
     }
-}
 
-impl Partition {
     /// Returns whether the topic is being restored from a backup, and so serves no producers or consumers.
     pub fn is_being_restored(&self) -> bool {
-        self.is_being_restored.load(Ordering::Acquire)
+        self.settings.is_being_restored()
     }
 
     /// Appends the batches in `bytes` if the log ends at `log_end`, and if `check` passes under the lock of the log.
@@ -94,7 +90,7 @@ impl Partition {
         stamp_all(bytes, epoch)?;
         let batches = ReplicatedBatches::check(bytes)?;
         let (appended, end, tenure) = self.log.with(|log| {
-            if self.leadership.load() != (Leadership { epoch, is_here: true }) {
+            if self.role.leadership() != (Leadership { epoch, is_here: true }) {
                 return Err(PartitionAppendError::NotLeader.into());
             }
             check()?;
@@ -103,7 +99,7 @@ impl Partition {
                 Some(first) if first.base_offset < log_end => return Err(RestoreError::BelowEnd(first.base_offset)),
                 _ => log.append_as_follower(&batches, now),
             };
-            Ok((appended, self.reader.end().offset, self.leadership.tenure()))
+            Ok((appended, self.reader.end().offset, self.role.tenure()))
         })??;
         // Before the error is returned: some batches may have been written.
         self.log_has_grown();

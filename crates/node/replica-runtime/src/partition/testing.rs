@@ -7,7 +7,7 @@ use config::TopicConfig;
 use metadata::records::{PartitionRecord, TopicRecord};
 use metadata::{Image, LogEnd};
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Uuid};
-use replica::FollowerFetch;
+use replica::{Assignment, FollowerFetch};
 use storage::{Log, ReadMode};
 use wire::ErrorCode;
 
@@ -42,7 +42,7 @@ pub fn fetched(partition: &Arc<Partition>, follower: i32, offset: i64, epoch: i3
         log_start: partition.log_start_offset(),
         leader_end: reader.end().offset,
     };
-    partition.leading().fetched_by(&fetch, LeaderEpoch(epoch), Duration::ZERO)
+    partition.fetched_by(&fetch, LeaderEpoch(epoch), Duration::ZERO)
 }
 
 /// Makes this node lead `partition` in `epoch`, with the only replica.
@@ -57,7 +57,7 @@ pub fn lead_elsewhere(partition: &Arc<Partition>, epoch: i32) {
 
 /// Applies the metadata in `assignment` to `partition`.
 pub fn follow(partition: &Arc<Partition>, assignment: &metadata::Partition) {
-    partition.hosting().follow(assignment, BrokerId(THIS), Duration::ZERO);
+    partition.apply_assignment(Assignment { own: BrokerId(THIS), partition: assignment }, Duration::ZERO);
 }
 
 /// Returns the metadata of a partition with these brokers as replicas, in-sync replicas and leader. The partition epoch

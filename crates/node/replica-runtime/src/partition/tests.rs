@@ -1,8 +1,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc;
 use std::task::Context;
 
+use config::TopicConfig;
 use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Disk, Pool, SimDisk};
 use metrics::Metrics;
@@ -127,7 +129,7 @@ fn a_durable_append_is_neither_acknowledged_nor_read_before_it_is_on_disk() {
     let until = append(&partition, 3);
     assert_eq!((until.durable, is_safe(&partition, until)), (Offset(3), None));
     assert_eq!(partition.high_watermark().offset, Offset(0));
-    register(&partition.flush_waiters, Offset(2), &waker);
+    register(partition.flusher.waiters(), Offset(2), &waker);
     partition.held = None;
     woken.recv().unwrap();
     assert_eq!(is_safe(&partition, until), Some(true));
@@ -140,7 +142,7 @@ fn one_flush_serves_all_appends_that_came_before_it() {
     let mut partition = held_partition(&sim, flush_messages(1));
     let (waker, woken) = test_waker();
     let untils: Vec<AckCondition> = (0..10).map(|_| append(&partition, 1)).collect();
-    register(&partition.flush_waiters, Offset(9), &waker);
+    register(partition.flusher.waiters(), Offset(9), &waker);
     let before = sim.op_count();
     partition.held = None;
     woken.recv().unwrap();
@@ -179,7 +181,7 @@ fn records_that_the_disk_fails_to_sync_are_never_acknowledged_nor_read() {
     assert_eq!(is_safe(&partition, first), Some(true));
     assert_eq!(is_safe(&partition, second), Some(false));
     assert_eq!(partition.high_watermark().offset, Offset(1));
-    partition.flush_queue.add(&partition);
+    partition.request_flush();
     assert_eq!(is_safe(&partition, second), Some(false), "a failed sync is not tried again");
 }
 
@@ -188,8 +190,8 @@ fn requests_that_wait_for_the_disk_fail_when_the_partition_is_deleted() {
     let partition = held_partition(&SimDisk::new(), flush_messages(1));
     let (waker, woken) = test_waker();
     let until = append(&partition, 1);
-    register(&partition.flush_waiters, Offset(0), &waker);
-    partition.hosting().retire();
+    register(partition.flusher.waiters(), Offset(0), &waker);
+    partition.retire();
     woken.recv().unwrap();
     assert!(matches!(partition.acknowledgement(&until), Some(Err(PartitionAppendError::Deleted))));
 }
@@ -202,20 +204,17 @@ fn a_log_whose_append_panicked_cannot_be_moved() {
         let _ = broken.log.with(|_| panic!("an append panicked"));
     });
     assert!(append.join().is_err());
-    assert!(partition.hosting().retire_to_move().is_none() && !partition.is_retired());
-    assert!(
-        matches!(partition.hosting().retire(), OutOfServiceLog::Broken),
-        "a stop learns that the log is not closed"
-    );
+    assert!(partition.retire_to_move().is_none() && !partition.is_retired());
+    assert!(matches!(partition.retire(), OutOfServiceLog::Broken), "a stop learns that the log is not closed");
 }
 
 #[test]
 fn a_moved_partition_gives_its_log_away_once_and_stays_moved() {
     let partition = partition(&SimDisk::new(), TopicConfig::default(), Pool::inline());
     assert!(!partition.is_retired());
-    assert!(partition.hosting().retire_to_move().is_some() && partition.is_retired());
-    assert!(partition.hosting().retire_to_move().is_none());
-    assert!(matches!(partition.hosting().retire(), OutOfServiceLog::Already));
+    assert!(partition.retire_to_move().is_some() && partition.is_retired());
+    assert!(partition.retire_to_move().is_none());
+    assert!(matches!(partition.retire(), OutOfServiceLog::Already));
     assert!(matches!(partition.retired_error(), PartitionAppendError::Moved));
 }
 
@@ -223,7 +222,7 @@ fn a_moved_partition_gives_its_log_away_once_and_stays_moved() {
 fn the_high_watermark_stays_when_a_topic_becomes_durable() {
     let partition = partition(&SimDisk::new(), TopicConfig::default(), Pool::inline());
     append(&partition, 4);
-    partition.hosting().set_config(TopicSettings::new(flush_messages(1)));
+    partition.set_config(TopicSettings::new(flush_messages(1)));
     assert_eq!(partition.high_watermark().offset, Offset(4));
     assert_eq!(append(&partition, 1).durable, Offset(5));
 }
@@ -231,7 +230,7 @@ fn the_high_watermark_stays_when_a_topic_becomes_durable() {
 #[test]
 fn changed_settings_hold_for_the_next_batch() {
     let partition = partition(&SimDisk::new(), TopicConfig::default(), Pool::inline());
-    partition.hosting().set_config(TopicSettings::new(TopicConfig { max_message_bytes: 10, ..TopicConfig::default() }));
+    partition.set_config(TopicSettings::new(TopicConfig { max_message_bytes: 10, ..TopicConfig::default() }));
     assert_eq!(partition.rules(NOW).max_message_bytes, 10);
 }
 
@@ -277,7 +276,7 @@ fn requests_that_wait_learn_of_a_new_leader_at_once() {
     let ((fetch, fetch_woken), (produce, produce_woken)) = (test_waker(), test_waker());
     let until = append(&partition, 1);
     register(&partition.fetch_waiters, Offset(0), &fetch);
-    register(&partition.flush_waiters, Offset(0), &produce);
+    register(partition.flusher.waiters(), Offset(0), &produce);
     lead_elsewhere(&partition, 1);
     fetch_woken.recv().unwrap();
     produce_woken.recv().unwrap();

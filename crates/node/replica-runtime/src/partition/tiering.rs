@@ -3,7 +3,6 @@
 //! The log in `storage` has only the local records. Its start passes the log start offset only after the file
 //! `remote-log` durably has a manifest with the records in between.
 
-use crate::partition::Tiering;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -11,17 +10,40 @@ use std::sync::{Arc, Weak};
 use std::task::Wake;
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use config::TopicTiering;
 use deletion::Reason;
 use record::planted::{self, Bug};
-use record::{BrokerId, LeaderEpoch, Offset, Timestamp, Uuid};
+use record::sync::AtomicI64;
+use record::{LeaderEpoch, Offset, Timestamp, Uuid};
+use replica::{Assignment, Leadership, TieredLog};
 use storage::{AppendError, EarlierSegment, LogConfig, ProducerReplay, ReadError};
 use tier::{Manifest, Place};
 
-use super::leadership::Leadership;
 use super::tiered_replica::{RemoteRecords, TieredReplica};
 use super::{Partition, PartitionAppendError};
 use crate::remote_store::RemoteStore;
+
+/// The part of a partition that knows its records in tiered storage.
+pub struct RemoteTier {
+    /// `None` unless the partition is tiered.
+    replica: ArcSwapOption<TieredReplica>,
+    /// A copy of the start in `replica`, which each response has; `i64::MAX` unless the partition is tiered.
+    start: AtomicI64,
+}
+
+impl Default for RemoteTier {
+    fn default() -> RemoteTier {
+        RemoteTier { replica: ArcSwapOption::empty(), start: AtomicI64::new(i64::MAX) }
+    }
+}
+
+impl RemoteTier {
+    /// Returns the first offset in tiered storage; the largest offset unless the partition is tiered.
+    pub fn start(&self) -> Offset {
+        Offset(self.start.load(Ordering::Acquire))
+    }
+}
 
 struct FetchWaker(Weak<Partition>);
 
@@ -31,133 +53,125 @@ impl Wake for FetchWaker {
     }
 }
 
-impl Tiering<'_> {
-    pub fn tiering_settings(self) -> TopicTiering {
-        self.0.settings.load().topic.effective_tiering()
+impl Partition {
+    pub fn tiering_settings(&self) -> TopicTiering {
+        self.settings.load().topic.effective_tiering()
     }
 
     /// Applies the id of the topic's remote log in the metadata. For a log that was just opened, this must be called
-    /// before [`Hosting::follow`].
-    pub fn set_remote_log(self, log: Option<Uuid>, store: &Arc<RemoteStore>) {
-        let before = self.0.tiered();
+    /// before [`Partition::apply_assignment`].
+    pub fn set_remote_log(self: &Arc<Self>, log: Option<Uuid>, store: &Arc<RemoteStore>) {
+        let before = self.tiered();
         if before.as_ref().map(|tiered| tiered.place.log) == log {
             return before.iter().for_each(|tiered| tiered.hurry());
         }
         let next = log.map(|log| {
-            let place = Place { cluster: store.cluster, log, index: self.0.index };
-            let mut known = RemoteRecords::load(&self.0.reader, log);
-            if !known.is_known && self.0.leadership.load() != Leadership::UNKNOWN {
-                known = RemoteRecords::none_of(&self.0.reader);
+            let place = Place { cluster: store.cluster, log, index: self.index };
+            let mut known = RemoteRecords::load(&self.reader, log);
+            if !known.is_known && self.role.leadership() != Leadership::UNKNOWN {
+                known = RemoteRecords::none_of(&self.reader);
             }
-            let waker = Arc::new(FetchWaker(Arc::downgrade(self.0))).into();
+            let waker = Arc::new(FetchWaker(Arc::downgrade(self))).into();
             Arc::new(TieredReplica::new(place, Arc::clone(store), known, waker))
         });
         {
             // Held so that a round of the old remote log publishes no start afterwards.
             let _known = before.as_ref().map(|tiered| tiered.known());
-            self.0.remote_start.store(next.as_ref().map_or(i64::MAX, |next| next.known().start.0), Ordering::Release);
-            self.0.tiered.store(next);
+            self.remote.start.store(next.as_ref().map_or(i64::MAX, |next| next.known().start.0), Ordering::Release);
+            self.remote.replica.store(next);
         }
-        before.inspect(|tiered| self.assume_deferred(tiered, self.0.leader_epoch()));
-        self.0.wake_fetches();
-    }
-
-    /// Returns whether tiered storage has not been turned off since the partition had the state `tiered`.
-    pub fn has_remote_log_of(self, tiered: &TieredReplica) -> bool {
-        self.0.is_tiered_as(tiered)
+        before.inspect(|tiered| self.assume_deferred(tiered, self.leader_epoch()));
+        self.wake_fetches();
     }
 
     /// Has readers use `manifest`, which the store has, and makes it durable.
-    pub fn adopt_manifest(self, tiered: &TieredReplica, manifest: &Manifest) -> std::io::Result<()> {
+    pub fn adopt_manifest(&self, tiered: &TieredReplica, manifest: &Manifest) -> std::io::Result<()> {
         if *tiered.records().manifest != *manifest {
             let manifest = Arc::new(manifest.clone());
-            self.0.change_remote(tiered, |known| {
+            self.change_remote(tiered, |known| {
                 *known = RemoteRecords { start: known.start.max(manifest.start), is_known: true, manifest };
             });
-            self.0.wake_fetches();
+            self.wake_fetches();
         }
-        tiered.write_note(&self.0.reader, Offset(0))
+        tiered.write_note(&self.reader, Offset(0))
     }
 
     /// Brings the file `remote-log` of a tiered partition up to date, if the disk has room. A new, empty log stays
     /// without the file until it leads, so that it is known as new after a restart too.
-    pub fn note_remote_records(self) {
-        if let Some(tiered) =
-            self.0.tiered().filter(|_| self.0.leadership.has_led() || self.0.reader.end().offset > Offset(0))
-        {
+    pub fn note_remote_records(&self) {
+        if let Some(tiered) = self.tiered().filter(|_| self.role.has_led() || self.reader.end().offset > Offset(0)) {
             // The steps that need the file write it themselves, and fail without it.
-            let _ = tiered.write_note(&self.0.reader, Offset(0));
+            let _ = tiered.write_note(&self.reader, Offset(0));
         }
     }
 
     /// Removes the local segments below `end`, which the caller has found in the store. Returns their files.
-    pub fn release_local(self, tiered: &TieredReplica, end: Offset) -> Result<Vec<PathBuf>, PartitionAppendError> {
-        let is_listed = end <= tiered.known().manifest.end.max(self.0.local_start());
+    pub fn release_local(&self, tiered: &TieredReplica, end: Offset) -> Result<Vec<PathBuf>, PartitionAppendError> {
+        let is_listed = end <= tiered.known().manifest.end.max(self.local_start());
         assert!(is_listed || planted::is(Bug::SegmentsGoBeforeUpload), "only uploaded segments leave the disk");
-        tiered.write_note(&self.0.reader, Offset(0)).map_err(AppendError::from)?;
-        self.0.expire_below(end, &Reason::InStore)
+        tiered.write_note(&self.reader, Offset(0)).map_err(AppendError::from)?;
+        self.expire_below(end, &Reason::InStore)
     }
 
     /// Restarts the log at `offset`, up to which the adopted manifest has all records, unless the replica leads or has
     /// left `epoch`. With `keeps_own` its records go to quarantine. Returns the files that are no longer needed.
     pub fn restart_after_remote(
-        self,
+        &self,
         epoch: LeaderEpoch,
         (offset, producers): (Offset, ProducerReplay),
         keeps_own: bool,
     ) -> Result<Vec<PathBuf>, PartitionAppendError> {
-        let files = self.0.log.with(|log| {
-            let is_behind = keeps_own || self.0.reader.end().offset < offset;
-            if self.0.leadership.load() != (Leadership { epoch, is_here: false }) || !is_behind {
+        let files = self.log.with(|log| {
+            let is_behind = keeps_own || self.reader.end().offset < offset;
+            if !self.role.leadership().follows_in(epoch) || !is_behind {
                 return Ok(Vec::new());
             }
-            self.0.truncations.fetch_add(1, Ordering::SeqCst);
+            self.log.count_truncation();
             let mut files = Vec::new();
             if keeps_own {
                 let kept;
-                (kept, files) = log.delete_for(&Reason::InStore).truncate_to_quarantine(self.0.local_start())?;
+                (kept, files) = log.delete_for(&Reason::InStore).truncate_to_quarantine(self.local_start())?;
                 tracing::warn!(log = log.name(), kept = %kept.display(),
                     "tiered storage has other records than this replica, which has moved its own to quarantine");
             }
             files.extend(log.delete_for(&Reason::InStore).restart_with(offset, producers)?);
             Ok::<_, AppendError>(files)
         });
-        self.0.leaders_high_watermark(Offset(0));
-        self.0.wake_fetches();
+        self.follow_high_watermark(Offset(0));
+        self.wake_fetches();
         Ok(files??)
     }
 
-    /// Begins a segment with `offsets` for [`Tiering::prepend`].
-    pub fn earlier_segment(self, offsets: Range<Offset>) -> Result<EarlierSegment, PartitionAppendError> {
-        self.0.log.with(|log| log.earlier_segment(offsets))
+    /// Begins a segment with `offsets` for [`Partition::prepend`].
+    pub fn earlier_segment(&self, offsets: Range<Offset>) -> Result<EarlierSegment, PartitionAppendError> {
+        self.log.with(|log| log.earlier_segment(offsets))
     }
 
     /// Puts a segment from the store in front of the local log.
-    pub fn prepend(self, earlier: &EarlierSegment, open: &ProducerReplay) -> Result<(), PartitionAppendError> {
-        Ok(self.0.log.with(|log| log.prepend(earlier, open, self.0.log_start_offset()))?.map_err(AppendError::from)?)
+    pub fn prepend(&self, earlier: &EarlierSegment, open: &ProducerReplay) -> Result<(), PartitionAppendError> {
+        Ok(self.log.with(|log| log.prepend(earlier, open, self.log_start_offset()))?.map_err(AppendError::from)?)
     }
 
     /// Returns the leader epoch, and whether this broker is elected in it, even if it doesn't serve clients yet.
-    pub fn elected(self, tiered: &TieredReplica) -> (LeaderEpoch, bool) {
+    pub fn elected(&self, tiered: &TieredReplica) -> (LeaderEpoch, bool) {
         let deferred = tiered.deferred.lock();
-        let Leadership { epoch, is_here } = self.0.leadership.load();
+        let Leadership { epoch, is_here } = self.role.leadership();
         (epoch, is_here || deferred.is_some())
     }
 
     /// Begins to lead in `epoch`, after the log was compared with the store.
-    pub fn assume_deferred(self, tiered: &TieredReplica, epoch: LeaderEpoch) {
+    pub fn assume_deferred(self: &Arc<Self>, tiered: &TieredReplica, epoch: LeaderEpoch) {
         let mut deferred = tiered.deferred.lock();
-        if let Some((assignment, this)) = deferred.take_if(|(assignment, _)| assignment.leader_epoch == epoch) {
-            self.0.assume(Leadership::of(&assignment, this), &assignment, this, tiered.store.clock.monotonic());
+        if let Some((partition, own)) = deferred.take_if(|(partition, _)| partition.leader_epoch == epoch) {
+            let assignment = Assignment { own, partition: &partition };
+            self.take_role(assignment, assignment.leadership(), tiered.store.clock.monotonic());
             tiered.work().is_deferred = false;
         }
     }
-}
 
-impl Partition {
     /// Returns the state of tiered storage; `None` unless the partition is tiered.
     pub fn tiered(&self) -> Option<Arc<TieredReplica>> {
-        self.tiered.load_full()
+        self.remote.replica.load_full()
     }
 
     /// Returns the first offset on this node's disk. Only tiered storage has records below it.
@@ -165,15 +179,16 @@ impl Partition {
         self.reader.log_start_offset()
     }
 
-    fn is_tiered_as(&self, tiered: &TieredReplica) -> bool {
-        self.tiered.load().as_ref().is_some_and(|present| present.place == tiered.place)
+    /// Returns whether tiered storage has not been turned off since the partition had the state `tiered`.
+    pub fn has_remote_log_of(&self, tiered: &TieredReplica) -> bool {
+        self.remote.replica.load().as_ref().is_some_and(|present| present.place == tiered.place)
     }
 
     fn change_remote(&self, tiered: &TieredReplica, change: impl FnOnce(&mut RemoteRecords)) {
         let mut known = tiered.known();
         change(&mut known);
-        if self.is_tiered_as(tiered) {
-            self.remote_start.store(known.start.0, Ordering::Release);
+        if self.has_remote_log_of(tiered) {
+            self.remote.start.store(known.start.0, Ordering::Release);
         }
     }
 
@@ -212,38 +227,42 @@ impl Partition {
         Ok(if of_remote >= self.local_start() { of_remote.max(of_local) } else { of_remote })
     }
 
-    /// Applies the role `next` like [`Hosting::follow`]. A new leader whose log may end before the uploaded records
-    /// would give their offsets to other records, so it serves nobody until [`Tiering::assume_deferred`].
-    pub(super) fn follow_tiered(
+    /// Applies `assignment` to a tiered replica. A new leader that may lack uploaded records serves nobody until
+    /// [`Partition::assume_deferred`].
+    pub(super) fn apply_tiered_assignment(
         self: &Arc<Self>,
         tiered: &TieredReplica,
-        assignment: &metadata::Partition,
-        this: BrokerId,
+        assignment: Assignment<'_>,
         now: Duration,
     ) {
         let mut deferred = tiered.deferred.lock();
-        let (before, next) = (self.leadership.load(), Leadership::of(assignment, this));
-        let waits =
-            next.is_here && !before.is_here && (deferred.is_some() || self.may_lack_uploads(tiered, assignment));
-        *deferred = waits.then(|| (assignment.clone(), this));
+        let before = self.role.leadership();
+        let next = assignment.leadership();
+
+        let is_elected = next.is_here && !before.is_here;
+        let may_lack_uploads = || self.tiered_log(tiered).is_some_and(|log| assignment.may_lack_uploads(log));
+        let waits = is_elected && (deferred.is_some() || may_lack_uploads());
+        *deferred = waits.then(|| (assignment.partition.clone(), assignment.own));
         tiered.work().is_deferred = waits;
-        self.assume(Leadership { is_here: next.is_here && !waits, ..next }, assignment, this, now);
+
+        self.take_role(assignment, Leadership { is_here: next.is_here && !waits, ..next }, now);
         if before != next {
             tiered.work().leaders_local_start = None;
             tiered.hurry();
         }
     }
 
-    fn may_lack_uploads(&self, tiered: &TieredReplica, assignment: &metadata::Partition) -> bool {
-        let (manifest, end) = (tiered.records().manifest, self.reader.end().offset);
-        let Ok((latest, inherited_end)) = self.log.with(|log| (log.latest_epoch(), log.inherited_end())) else {
-            return false;
-        };
-        // Whoever has written records or the manifest after a doubtful election has compared them before.
-        let is_doubtful = assignment.doubtful_election().leader_epoch > latest.max(manifest.owner);
-        let is_new_log = end == Offset(0) && !matches!(self.reader.remote_log_file(), Ok(Some(_)));
-        let may_be_lost = is_new_log && assignment.replicas.len() == 1 && assignment.leader_epoch > LeaderEpoch(0);
-        (end < manifest.end.max(inherited_end) || is_doubtful || may_be_lost)
-            && !planted::is(Bug::ElectionsIgnoreTheStore)
+    /// Collects the facts about the log of a tiered replica; `None` if the log is out of service.
+    fn tiered_log(&self, tiered: &TieredReplica) -> Option<TieredLog> {
+        let manifest = tiered.records().manifest;
+        let end = self.reader.end().offset;
+        let is_new = end == Offset(0) && !matches!(self.reader.remote_log_file(), Ok(Some(_)));
+        let facts = self.log.with(|log| TieredLog {
+            end,
+            known_end: manifest.end.max(log.inherited_end()),
+            last_written_epoch: log.latest_epoch().max(manifest.owner),
+            is_new,
+        });
+        facts.ok()
     }
 }

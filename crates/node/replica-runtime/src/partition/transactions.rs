@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use record::{ProducerEpoch, ProducerId, Timestamp};
+use replica::Leadership;
 use storage::{LogPosition, SequenceError, TransactionEnd, TxnVerificationGuard};
 
 use super::Partition;
 use super::ack_point::AckCondition;
 use super::acknowledgement::AckWaiter;
 use super::errors::{MarkerAppendError, PartitionAppendError};
-use super::leadership::Leadership;
 
 impl Partition {
     /// Writes the marker that ends a producer's transaction. Returns the state that the partition must reach before the
@@ -27,7 +27,7 @@ impl Partition {
     ) -> Result<AckCondition, MarkerAppendError> {
         let tenure = self.log.with(|log| {
             // Loaded under the lock of the log, so that no marker gets an epoch that has ended.
-            let Leadership { epoch, is_here } = self.leadership.load();
+            let Leadership { epoch, is_here } = self.role.leadership();
             if !is_here {
                 return Err(MarkerAppendError::Partition(PartitionAppendError::NotLeader));
             }
@@ -35,7 +35,7 @@ impl Partition {
             if self.check_writable().is_ok() {
                 log.end_transaction(end, epoch, now)?;
             }
-            Ok(self.leadership.tenure())
+            Ok(self.role.tenure())
         });
         let tenure = tenure??;
         self.log_has_grown();

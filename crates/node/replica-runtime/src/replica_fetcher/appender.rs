@@ -10,16 +10,14 @@ use host::Clock;
 use metrics::Metrics;
 use metrics::replica_fetchers::ReplicaFetcherCounters;
 use record::{BrokerId, Offset, Timestamp};
+use replica::{FetchPosition, LeaderOffsets};
 use storage::AppendError;
 
 use super::backoff::FetchFailureSource;
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
 use crate::log_dirs::Trash;
-use crate::partition::{
-    FlushHold, FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedSegmentFiles,
-    TieredReplica, Truncation,
-};
+use crate::partition::{FlushHold, FollowerAppendError, Partition, RemovedSegmentFiles, TieredReplica, Truncation};
 use crate::replication_throttle::ReplicationThrottles;
 
 /// The part of the replica fetchers that applies responses to the logs. All their tasks share it.
@@ -53,7 +51,7 @@ impl FollowerAppender {
         let ReplicationThrottles { follower, reassignment, .. } = &*self.throttles;
         partition.is_being_added()
             && reassignment.is_limited()
-            && !(follower.is_limited() && partition.following().is_throttled_follower(self.this))
+            && !(follower.is_limited() && partition.is_throttled_follower(self.this))
     }
 
     /// Applies `response`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of
@@ -61,13 +59,13 @@ impl FollowerAppender {
     pub fn apply(
         &self,
         followed: &FollowedPartition,
-        fetched: &FollowerFetchPosition,
+        fetched: &FetchPosition,
         response: LeaderResponse<'_>,
         hold: &mut FlushHold,
     ) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
         let apply = || match response {
-            LeaderResponse::Records([], bounds) if partition.following().follow_high_watermark(fetched, bounds) => {
+            LeaderResponse::Records([], bounds) if partition.apply_high_watermark_only(fetched, bounds) => {
                 Ok(FetchOutcome::SamePosition)
             }
             LeaderResponse::Records(records, bounds) => {
@@ -76,7 +74,7 @@ impl FollowerAppender {
                 Ok(FetchOutcome::Continue)
             }
             LeaderResponse::Diverging(leaders) => {
-                self.truncated(followed, &partition, partition.following().truncate_diverging(fetched.epoch, leaders)?);
+                self.truncated(followed, &partition, partition.truncate_diverging(fetched.epoch, leaders)?);
                 Ok(FetchOutcome::Continue)
             }
             LeaderResponse::OutOfRange => Ok(FetchOutcome::OutOfRange),
@@ -88,7 +86,7 @@ impl FollowerAppender {
                 Ok(FetchOutcome::refused(wire::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE))
             }
             LeaderResponse::Refused(code @ wire::ErrorCode::CORRUPT_MESSAGE) => {
-                partition.following().pass_leaders_damage(fetched.epoch, Timestamp(self.clock().now_ms()))?;
+                partition.apply_leader_damage(fetched.epoch, Timestamp(self.clock().now_ms()))?;
                 Ok(FetchOutcome::refused(code))
             }
             LeaderResponse::Refused(code) => Ok(FetchOutcome::refused(code)),
@@ -96,7 +94,7 @@ impl FollowerAppender {
         // A panic under the lock of the log breaks that log only. The task continues with its other partitions.
         let applied = catch_unwind(AssertUnwindSafe(apply)).unwrap_or(Ok(FetchOutcome::Gone));
         applied
-            .inspect_err(|error| partition.following().doubt_leader(fetched, error))
+            .inspect_err(|error| partition.note_refused_response(fetched, error))
             .unwrap_or_else(|error| FetchOutcome::after(&error))
     }
 
@@ -115,7 +113,7 @@ impl FollowerAppender {
     /// Brings the log of a partition into the range of its leader's log, which begins and ends at these offsets.
     pub fn realign(&self, followed: &FollowedPartition, leaders_start: Offset, leaders_end: Offset) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
-        match partition.following().realign(followed.epoch, leaders_start, leaders_end) {
+        match partition.realign(followed.epoch, leaders_start..leaders_end) {
             // The leader's log has changed since it refused the fetch.
             Ok(unchanged) if unchanged.from == unchanged.to => FetchOutcome::Failed(
                 FetchFailureSource::Leader,
@@ -151,13 +149,12 @@ impl FollowerAppender {
         &self,
         followed: &FollowedPartition,
         partition: &Arc<Partition>,
-        fetched: &FollowerFetchPosition,
+        fetched: &FetchPosition,
         (records, bounds): (&[u8], LeaderOffsets),
     ) -> Result<(), FollowerAppendError> {
         let is_refused = !records.is_empty() && partition.dir().check_space().unwrap_or(false);
         let records = if is_refused { &[] } else { records };
-        let removed =
-            partition.following().append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;
+        let removed = partition.append_fetched(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;
         let (topic, index, leader) = (&*followed.topic, partition.index().0, followed.leader.0);
         if removed.is_recopied {
             tracing::info!(topic, partition = index, leader, end = %fetched.end,
@@ -169,7 +166,7 @@ impl FollowerAppender {
                 "the leader may lack records that this replica had before its new copy; its old segments are in quarantine");
         }
         self.discard(partition, removed);
-        if partition.following().is_throttled_follower(self.this) {
+        if partition.is_throttled_follower(self.this) {
             let has_kept_up = partition.traffic().lag() == Some(0);
             self.throttles.follower.spend_for_replica(records.len() as u64, has_kept_up, self.clock().monotonic());
         }
@@ -186,7 +183,7 @@ impl FollowerAppender {
             self.counters().recopied();
         }
         if !files.is_empty() {
-            let due = self.clock().monotonic().saturating_add(partition.upkeep().file_delete_delay());
+            let due = self.clock().monotonic().saturating_add(partition.file_delete_delay());
             files.into_iter().for_each(|path| self.trash.add(path, due));
         }
     }

@@ -163,7 +163,7 @@ impl FetchLoop {
         let all_safe = async {
             // The flushes run side by side, so it doesn't matter which one is awaited first.
             for partition in &partitions {
-                partition.following().wait_for_required_flush().await;
+                partition.wait_for_required_flush().await;
             }
         };
         // After the time-out, the slow partitions rest, and the others continue.

@@ -1,12 +1,12 @@
 //! Decides what follows from a leader's response for one partition, and from the attempt to apply it.
 
 use record::{LeaderEpoch, Offset};
-use replica::EpochEnd;
+use replica::{EpochEnd, LeaderOffsets, ResponseError};
 use wire::ErrorCode;
 use wire::messages::fetch::PartitionData;
 
 use super::backoff::FetchFailureSource;
-use crate::partition::{FollowerAppendError, LeaderOffsets};
+use crate::partition::FollowerAppendError;
 
 /// A leader's response to the fetch of one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,14 +70,16 @@ impl FetchOutcome {
     pub fn after(error: &FollowerAppendError) -> FetchOutcome {
         let cause = match error {
             // If the partition has another leader now, its fetches are another task's work.
-            FollowerAppendError::OtherEpoch | FollowerAppendError::Unavailable(_) => return FetchOutcome::Gone,
+            FollowerAppendError::Response(ResponseError::OtherEpoch) | FollowerAppendError::Unavailable(_) => {
+                return FetchOutcome::Gone;
+            }
             // Only the position of the next fetch changes.
-            FollowerAppendError::OtherEnd { .. } => return FetchOutcome::Continue,
-            FollowerAppendError::LaterEpoch(_) => FetchFailureSource::Leader,
-            FollowerAppendError::Invalid(_)
-            | FollowerAppendError::Cut(_)
-            | FollowerAppendError::Misplaced(_)
-            | FollowerAppendError::NoDivergence(_) => FetchFailureSource::Response,
+            FollowerAppendError::Response(ResponseError::OtherEnd { .. }) => return FetchOutcome::Continue,
+            FollowerAppendError::Response(ResponseError::LaterEpoch(_)) => FetchFailureSource::Leader,
+            FollowerAppendError::Response(
+                ResponseError::Invalid(_) | ResponseError::PartialBatch(_) | ResponseError::NoDivergence(_),
+            )
+            | FollowerAppendError::Misplaced(_) => FetchFailureSource::Response,
             FollowerAppendError::Log(_) => FetchFailureSource::Log,
         };
         FetchOutcome::Failed(cause, error.to_string())
@@ -135,15 +137,21 @@ mod tests {
             }
             _ => None,
         };
-        assert_eq!(FetchOutcome::after(&FollowerAppendError::OtherEpoch), FetchOutcome::Gone);
+        assert_eq!(FetchOutcome::after(&FollowerAppendError::Response(ResponseError::OtherEpoch)), FetchOutcome::Gone);
         assert_eq!(
             FetchOutcome::after(&FollowerAppendError::Unavailable(PartitionAppendError::Moved)),
             FetchOutcome::Gone
         );
-        let other_end = FollowerAppendError::OtherEnd { fetched: Offset(1), end: Offset(2) };
+        let other_end = FollowerAppendError::Response(ResponseError::OtherEnd { fetched: Offset(1), end: Offset(2) });
         assert_eq!(FetchOutcome::after(&other_end), FetchOutcome::Continue);
-        assert_eq!(cause(FollowerAppendError::LaterEpoch(LeaderEpoch(3))), Some(FetchFailureSource::Leader));
-        assert_eq!(cause(FollowerAppendError::Cut(Offset(1))), Some(FetchFailureSource::Response));
+        assert_eq!(
+            cause(FollowerAppendError::Response(ResponseError::LaterEpoch(LeaderEpoch(3)))),
+            Some(FetchFailureSource::Leader)
+        );
+        assert_eq!(
+            cause(FollowerAppendError::Response(ResponseError::PartialBatch(Offset(1)))),
+            Some(FetchFailureSource::Response)
+        );
         assert_eq!(cause(FollowerAppendError::Log(AppendError::StorageFull)), Some(FetchFailureSource::Log));
     }
 }

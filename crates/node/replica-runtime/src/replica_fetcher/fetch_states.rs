@@ -18,6 +18,7 @@ use std::time::Duration;
 use foldhash::fast::FixedState;
 use metrics::replica_fetchers::StalledPartitionGuard;
 use record::Offset;
+use replica::{FetchPosition, WithdrawalStep};
 use wire::ErrorCode;
 
 use super::appender::FollowerAppender;
@@ -26,7 +27,7 @@ use super::copy_pace::{CopiedRecords, CopyPace, PacedFetch};
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::{FollowedPartition, PartitionKey};
 use super::session::FollowerFetchSession;
-use crate::partition::{FollowerFetchPosition, Partition};
+use crate::partition::Partition;
 
 /// The partitions that are copied from one leader.
 pub struct FetchStates {
@@ -51,7 +52,7 @@ pub struct FetchStates {
 struct PartitionFetchState {
     followed: FollowedPartition,
     /// The position that the leader knows; `None` if the partition is not in the fetch session.
-    known: Option<FollowerFetchPosition>,
+    known: Option<FetchPosition>,
     /// The time until which the partition isn't fetched; `None` if it doesn't rest.
     backoff_until: Option<Duration>,
     backoff: Option<Backoff>,
@@ -67,7 +68,7 @@ pub struct NextFetch {
     pub session: FollowerFetchSession,
     /// The partitions that are new for the leader or have another position, with the high watermarks that this node
     /// knows.
-    pub named: Vec<(PartitionKey, FollowerFetchPosition, Offset)>,
+    pub named: Vec<(PartitionKey, FetchPosition, Offset)>,
     /// The named partitions of which the leader sends only a small part, because they are paced.
     pub small: BTreeSet<PartitionKey>,
     /// The partitions that the leader removes from the session.
@@ -90,7 +91,7 @@ pub enum NextFetcherStep {
 /// The state of a partition just before a fetch.
 enum PartitionFetchReadiness {
     /// The partition continues at this position, with the high watermark that the leader gets to know.
-    Ready(FollowerFetchPosition, Offset),
+    Ready(FetchPosition, Offset),
     BacksOff(Duration),
     /// Another leader, or none, has the partition now, or its log is out of service.
     Gone,
@@ -154,7 +155,7 @@ impl FetchStates {
     }
 
     /// Returns the position from which the leader was last asked for a partition; `None` if it isn't in the session.
-    pub fn fetched(&self, key: &PartitionKey) -> Option<FollowerFetchPosition> {
+    pub fn fetched(&self, key: &PartitionKey) -> Option<FetchPosition> {
         self.partitions.get(key)?.known
     }
 
@@ -209,7 +210,7 @@ impl FetchStates {
         small: &mut BTreeSet<PartitionKey>,
         appender: &FollowerAppender,
         now: Duration,
-    ) -> Vec<(PartitionKey, FollowerFetchPosition, Offset)> {
+    ) -> Vec<(PartitionKey, FetchPosition, Offset)> {
         let mut changed = std::mem::take(&mut self.changed);
         changed.sort_unstable();
         changed.dedup();
@@ -326,24 +327,23 @@ fn readiness(
     now: Duration,
 ) -> PartitionFetchReadiness {
     let Some(partition) = followed.partition() else { return PartitionFetchReadiness::Gone };
-    let Some(from) = partition.following().fetch_from().filter(|from| from.epoch == followed.epoch) else {
+    let Some(from) = partition.fetch_position().filter(|from| from.epoch == followed.epoch) else {
         return PartitionFetchReadiness::Gone;
     };
     if partition.dir().failed() {
         return PartitionFetchReadiness::BacksOff(now + FAILED_DIR_PAUSE);
     }
     // In the session of an idle partition, nothing would tell the leader of the new log end.
-    if partition.following().awaits_copy() {
+    if partition.follower_status().withdrawal == WithdrawalStep::Left {
         return PartitionFetchReadiness::BacksOff(now + SYNC_PAUSE);
     }
     // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is
     // promised.
-    if !partition.following().flush_copies() {
+    if !partition.request_required_flush() {
         return PartitionFetchReadiness::BacksOff(now + SYNC_PAUSE);
     }
     // A follower that has all records isn't throttled, or it would fall out of sync.
-    let may_be_throttled =
-        partition.traffic().lag() != Some(0) && partition.following().is_throttled_follower(appender.this);
+    let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(appender.this);
     if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
         return PartitionFetchReadiness::BacksOff(now + pause);
     }

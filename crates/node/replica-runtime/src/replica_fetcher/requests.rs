@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use record::{BrokerId, Offset};
+use replica::FetchPosition;
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState};
 use wire::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic};
 
 use super::fetch_states::NextFetch;
 use super::followed_partition::{FollowedPartition, PartitionKey};
-use crate::partition::FollowerFetchPosition;
 
 /// The timestamp that stands for the start of a log in a ListOffsets request.
 pub const LOG_START: i64 = -2;
@@ -35,7 +35,7 @@ pub struct FetchSizeLimits {
 /// takes a replica into the ISR only in the epoch that it fetched in (KIP-903).
 pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchSizeLimits) -> FetchRequest<'static> {
     let small = sizes.partition_max.min(SMALL_MAX_BYTES);
-    let partition = |(key, from, high_watermark): &(PartitionKey, FollowerFetchPosition, Offset)| FetchPartition {
+    let partition = |(key, from, high_watermark): &(PartitionKey, FetchPosition, Offset)| FetchPartition {
         partition: key.1.0,
         current_leader_epoch: from.epoch.0,
         fetch_offset: from.end.0,
@@ -44,7 +44,7 @@ pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchS
         partition_max_bytes: signed(if fetch.small.contains(key) { small } else { sizes.partition_max }),
         replica_directory_id: Default::default(),
         high_watermark: high_watermark.0,
-        is_doubted: from.is_doubted,
+        is_doubted: from.needs_verification,
     };
     let topics = fetch.named.chunk_by(|one, next| one.0.0 == next.0.0).map(|named| FetchTopic {
         topic: "",

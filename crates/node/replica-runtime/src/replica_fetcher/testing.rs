@@ -66,7 +66,7 @@ impl TestReplica {
     pub fn restarted(self, sim: &SimDisk, stop: LastShutdown, epoch: i32) -> TestReplica {
         if stop == LastShutdown::Clean {
             self.note_high_watermark();
-            let OutOfServiceLog::Log(log) = self.hosting().retire() else { panic!("the replica is in service") };
+            let OutOfServiceLog::Log(log) = self.retire() else { panic!("the replica is in service") };
             log.close().expect("the disk works");
             self.dir().checkpoints().write_checkpoints().expect("the disk works");
         }

@@ -73,7 +73,7 @@ fn a_fetch_names_only_partitions_that_have_changed() {
     states.note(key(0), FetchOutcome::Continue, &appender, START);
     assert_eq!(next(&mut states, &appender, START), ((7, 1), vec![], vec![], 500), "nothing was copied");
     states.responded(ErrorCode::NONE, 7);
-    replicas[1].following().realign(LeaderEpoch(1), Offset(5), Offset(5)).unwrap();
+    replicas[1].realign(LeaderEpoch(1), Offset(5)..Offset(5)).unwrap();
     states.note(key(1), FetchOutcome::Continue, &appender, START);
     assert_eq!(next(&mut states, &appender, START), ((7, 2), vec![1], vec![], 500));
     states.failed();

@@ -123,7 +123,7 @@ fn deleted_and_damaged_records_get_letters_without_a_copy_and_markers_get_none()
         seen_end: None,
     };
     source.end_transaction(&end, NOW).unwrap();
-    source.advance_start(Offset(1), &source.upkeep().retention()).unwrap();
+    source.advance_start(Offset(1), &source.retention()).unwrap();
     let expected = ["0 deleted", "1 1", "2 deleted", "3 3", "4 deleted", "5 unreadable", "7 deleted"];
     assert_eq!(outline(&letters(&source, 7, true, &format(1 << 20))), expected);
     assert_eq!(outline(&letters(&source, 7, true, &format(800))), expected, "in several batches");

@@ -131,7 +131,7 @@ impl HostedSharePartition {
     /// Returns whether no other node can have served the group, as it may after a pause of this one.
     fn still_leads(&self) -> bool {
         let clock = &self.context.clock;
-        self.context.lease.is_held(clock) || self.partition.leading().is_confirmed_leader(clock.monotonic())
+        self.context.lease.is_held(clock) || self.partition.is_confirmed_leader(clock.monotonic())
     }
 
     fn acquire_from(

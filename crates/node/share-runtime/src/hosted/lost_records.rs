@@ -81,6 +81,6 @@ impl HostedSharePartition {
         let end = self.partition.end_of_epoch(stored.log_epoch).map_err(|_| ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         // Without an epoch, only ranges beyond the present end show a loss.
         let log_end = (!stored.batches.is_empty()).then(|| self.partition.reader().end().offset);
-        Ok(end.map(|(_, offset)| offset).or(log_end))
+        Ok(end.map(|found| found.end).or(log_end))
     }
 }

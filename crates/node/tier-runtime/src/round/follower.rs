@@ -10,7 +10,7 @@ impl Round<'_> {
         let (stored, own) = (&self.stored.manifest, self.tiered.records().manifest);
         // A manifest from an older backup of the bucket may lack records that have left this disk.
         if stored.is_newer_than(&own) && stored.end >= own.end.min(self.partition.local_start()) {
-            self.partition.tiering().adopt_manifest(self.tiered, stored)?;
+            self.partition.adopt_manifest(self.tiered, stored)?;
         }
         let Some(leaders_start) = self.tiered.work().leaders_local_start else { return Ok(()) };
         let manifest = self.tiered.records().manifest;
@@ -35,9 +35,7 @@ impl Round<'_> {
         self.tiered.write_note(self.partition.reader(), Offset(0))?;
         self.check_role()?;
         self.tiered.work().downloaded_at = None;
-        self.discard(
-            self.partition.tiering().restart_after_remote(self.epoch, start, keeps_own).map_err(TierError::local)?,
-        );
+        self.discard(self.partition.restart_after_remote(self.epoch, start, keeps_own).map_err(TierError::local)?);
         Ok(())
     }
 }

@@ -42,7 +42,7 @@ impl Round<'_> {
             tracing::info!(log, offset, "the new leader continues after the uploaded records");
             self.restart_at(&self.stored.manifest, self.stored.manifest.end, differs)?;
         }
-        self.partition.tiering().assume_deferred(self.tiered, self.epoch);
+        self.partition.assume_deferred(self.tiered, self.epoch);
         let mut work = self.tiered.work();
         if work.owned_in.replace(self.epoch) != Some(self.epoch) {
             // An earlier leader may have left an upload or a deletion unfinished.
@@ -139,6 +139,6 @@ impl Round<'_> {
                 written => written?,
             }
         }
-        Ok(self.partition.tiering().adopt_manifest(self.tiered, &self.stored.manifest)?)
+        Ok(self.partition.adopt_manifest(self.tiered, &self.stored.manifest)?)
     }
 }

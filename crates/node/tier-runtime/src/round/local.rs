@@ -23,7 +23,7 @@ impl Round<'_> {
             log.end_of_old_segments(self.now(), settings.local_retention_ms, settings.local_retention_bytes)?;
         if end > log.end().segment && !settings.is_copy_disabled {
             // On a full disk the other segments must still go.
-            let _ = self.partition.upkeep().seal();
+            let _ = self.partition.seal();
         }
         if self.partition.dir().is_low_on_space()? {
             end = log.end().offset;
@@ -53,7 +53,7 @@ impl Round<'_> {
         // All at once, because each removal rewrites the list of the log's segments.
         if end > self.partition.local_start() {
             self.check_role()?;
-            self.discard(self.partition.tiering().release_local(self.tiered, end).map_err(TierError::local)?);
+            self.discard(self.partition.release_local(self.tiered, end).map_err(TierError::local)?);
         }
         checked
     }
@@ -125,7 +125,7 @@ impl Round<'_> {
             return Err(TierError::local("the download waits, because the disk is low on space"));
         }
         // A crash may have left a segment below the start.
-        self.discard(self.partition.tiering().release_local(self.tiered, end).map_err(TierError::local)?);
+        self.discard(self.partition.release_local(self.tiered, end).map_err(TierError::local)?);
         let (index, offsets) = (reader.index(&segment)?, segment.start..segment.end.min(end));
         // The log start offset may have been within a batch.
         let base =
@@ -136,10 +136,10 @@ impl Round<'_> {
         });
         let mut aborted = index.aborted_in(offsets.clone());
         aborted.retain(|one| one.last_offset < offsets.end);
-        let mut earlier = self.partition.tiering().earlier_segment(base..end).map_err(TierError::local)?;
+        let mut earlier = self.partition.earlier_segment(base..end).map_err(TierError::local)?;
         let written = earlier.write(pieces.map(|piece| piece.map_err(io::Error::other)), &aborted);
         self.check_role().and(written.map_err(TierError::local))?;
-        self.partition.tiering().prepend(&earlier, &reader.producers_at(&segment, base)?).map_err(TierError::local)?;
+        self.partition.prepend(&earlier, &reader.producers_at(&segment, base)?).map_err(TierError::local)?;
         if self.partition.local_start() < end { Ok(Some(segment.bytes)) } else { Err(TierError::Interrupted) }
     }
 }

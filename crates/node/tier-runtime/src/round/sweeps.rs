@@ -21,7 +21,7 @@ impl Round<'_> {
         }
         if start > work.swept_below {
             let (_, at) = work.planned_sweep.get_or_insert((start, Duration::MAX));
-            *at = now.saturating_add(self.partition.upkeep().file_delete_delay()).min(*at);
+            *at = now.saturating_add(self.partition.file_delete_delay()).min(*at);
         }
         let due = work.planned_sweep.filter(|(_, at)| now >= *at).map(|(start, _)| start);
         due.or((now >= work.reconcile_at).then_some(work.swept_below))

@@ -25,7 +25,7 @@ impl Round<'_> {
 
     pub(super) fn upload(&mut self, end: Offset) -> Step {
         // After a power failure, the log must not end before the uploaded records.
-        self.partition.upkeep().await_rolled();
+        self.partition.await_rolled();
         self.uploaded_from = Some(self.stored.manifest.end);
         let uploaded = self.repeat(|round| round.upload_next(end));
         if uploaded.is_err() {

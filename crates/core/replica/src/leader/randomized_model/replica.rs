@@ -7,8 +7,9 @@ use storage::LogPosition;
 
 use super::controller::ModelMetadata;
 use super::safety_rules::SafetyRule;
+use crate::divergence::truncation_offset;
 use crate::leader::{Leader, PendingIsrAlteration};
-use crate::{EpochEnd, FollowerFetch, IsrAlteration, divergence, truncation};
+use crate::{EpochEnd, FollowerFetch, IsrAlteration, LogComparison, compare_logs};
 
 /// A record with its leader epoch. Its offset is its index in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -164,11 +165,18 @@ impl ModelReplica {
             return None;
         }
         let (from, end) = (fetch.fetched.end.0 as usize, self.log.len());
-        let own = end_of_epoch(&self.log, fetch.fetched.epoch);
+        let own = end_of_epoch(&self.log, fetch.fetched.epoch).unwrap_or_else(|| latest(&self.log));
+        // Without records, the leader only knows where its log ends.
+        let own = if own.epoch == LeaderEpoch::NONE { EpochEnd { end: own.end, ..fetch.fetched } } else { own };
         // Before KIP-279, a leader told only where the follower's epoch ends, whether it had that epoch or not.
         let is_old = self.broken == Some(SafetyRule::EarlierEpochsAreCompared);
-        let own = own.map(|own| if is_old { EpochEnd { epoch: fetch.fetched.epoch, ..own } } else { own });
-        let diverging = divergence(fetch.fetched, own, latest(&self.log));
+        let lacks_all_later = latest(&self.log).epoch < fetch.fetched.epoch;
+        let own = if is_old && !lacks_all_later { EpochEnd { epoch: fetch.fetched.epoch, ..own } } else { own };
+        let diverging = match compare_logs(fetch.fetched, Some(own), Offset(0)) {
+            LogComparison::Agree => None,
+            LogComparison::Diverge(diverging) => Some(diverging),
+            LogComparison::OutOfRange => return None,
+        };
         let mut records = Vec::new();
         if diverging.is_none() {
             let is_broken = self.broken == Some(SafetyRule::StaleBrokersAreIgnored);
@@ -193,7 +201,7 @@ impl ModelReplica {
         self.fetches += 1;
         if let Some(diverging) = fetched.diverging {
             let own = end_of_epoch(&self.log, diverging.epoch);
-            self.truncate(truncation(diverging, own, position(self.log.len()).offset).0 as usize);
+            self.truncate(truncation_offset(diverging, own, position(self.log.len()).offset).0 as usize);
             return;
         }
         self.log.extend(fetched.records);

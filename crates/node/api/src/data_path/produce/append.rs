@@ -271,7 +271,7 @@ impl PartitionProduceBatches<'_> {
         // One call for all batches, so that the turn takes the partition's lock once.
         let ack_point = self.partition.append(&self.batches, self.now, &mut outcomes);
         if let Err(PartitionAppendError::Log(AppendError::StorageFull)) = &ack_point {
-            self.partition.leading().needs_successor();
+            self.partition.needs_successor();
         }
         let (partition, pool_append_time) = (Arc::clone(&self.partition), self.pool_append_time);
         PartitionAppendResult { partition, outcomes, refused, pool_append_time, ack_point }

@@ -73,7 +73,7 @@ impl RequiredAcks {
 /// Returns whether another replica may lead `partition`, for all that a broker without a lease can know.
 fn may_be_replaced(partition: &Arc<Partition>, image: &Image, node: &Node) -> bool {
     let now = node.clock.monotonic();
-    match partition.leading().in_sync_count() {
+    match partition.in_sync_count() {
         None => false,
         // Only an eligible leader can take over, and only after the whole session.
         Some(1) => {

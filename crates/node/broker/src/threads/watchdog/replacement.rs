@@ -98,7 +98,7 @@ impl Inquiry {
             for one in served {
                 let cause = self.cause(&one, &answers);
                 let is_confirmed = cause.is_none() && one.witnesses.iter().all(|id| answers[id].is_some());
-                one.partition.leading().confirm_leader(if is_confirmed { confirmed_until } else { Duration::ZERO });
+                one.partition.confirm_leader(if is_confirmed { confirmed_until } else { Duration::ZERO });
                 let Some(cause) = cause else { continue };
                 if !one.partition.may_be_replaced() {
                     let text = format!("node {} sends away the clients of", node.config.node_id);
@@ -138,9 +138,9 @@ impl Inquiry {
     fn give_up(&mut self, node: &Node, partitions: Vec<Arc<Partition>>) {
         let still: HashSet<*const Partition> = partitions.iter().map(Arc::as_ptr).collect();
         let served = self.given_up.iter().filter(|partition| !still.contains(&Arc::as_ptr(partition)));
-        served.for_each(|partition| partition.leading().set_may_be_replaced(false));
+        served.for_each(|partition| partition.set_may_be_replaced(false));
         node.partitions.may_be_replaced.store(!partitions.is_empty(), Ordering::Relaxed);
-        partitions.iter().for_each(|partition| partition.leading().set_may_be_replaced(true));
+        partitions.iter().for_each(|partition| partition.set_may_be_replaced(true));
         self.given_up = partitions;
     }
 }

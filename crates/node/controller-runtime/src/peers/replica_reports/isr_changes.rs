@@ -23,7 +23,7 @@ pub type IsrChangeResults = HashMap<(Uuid, PartitionIndex), IsrAlterationOutcome
 /// is `replica.lag.time.max.ms`.
 pub fn wanted(partitions: Vec<Arc<Partition>>, image: &Image, max_lag: Duration, now: Duration) -> Vec<IsrChange> {
     let alteration = |partition: Arc<Partition>| {
-        let alteration = partition.leading().alteration(image, max_lag, now)?;
+        let alteration = partition.alteration(image, max_lag, now)?;
         Some((partition, alteration))
     };
     partitions.into_iter().filter_map(alteration).collect()
@@ -43,16 +43,23 @@ pub fn request(wanted: &[IsrChange], broker: BrokerId, broker_epoch: i64) -> Alt
 /// Returns the results in the reply to [`intent`].
 pub fn outcomes_of_reply(results: Vec<Result<AlteredPartition, Refusal>>, wanted: &[IsrChange]) -> IsrChangeResults {
     let outcomes = wanted.iter().zip(results).map(|((partition, alteration), result)| {
-        let outcome = match result {
-            Ok(altered) if altered.leader_epoch == alteration.leader_epoch => {
-                IsrAlterationOutcome::Accepted { isr: altered.isr, partition_epoch: altered.partition_epoch }
-            }
-            Ok(_) => IsrAlterationOutcome::Unknown,
-            Err(refusal) => failure(refusal_code(&refusal)),
-        };
-        ((partition.topic_id(), partition.index()), outcome)
+        ((partition.topic_id(), partition.index()), outcome_of_result(result, alteration))
     });
     outcomes.collect()
+}
+
+/// Returns what the controller's `result` for one partition means to the leader that has requested `alteration`.
+pub fn outcome_of_result(
+    result: Result<AlteredPartition, Refusal>,
+    alteration: &IsrAlteration,
+) -> IsrAlterationOutcome {
+    match result {
+        Ok(altered) if altered.leader_epoch == alteration.leader_epoch => {
+            IsrAlterationOutcome::Accepted { isr: altered.isr, partition_epoch: altered.partition_epoch }
+        }
+        Ok(_) => IsrAlterationOutcome::Unknown,
+        Err(refusal) => IsrAlterationOutcome::from_error(refusal_code(&refusal)),
+    }
 }
 
 /// Tells the leaders the results. Those that may want another change come to `queue`. Returns `false` if some of the
@@ -65,14 +72,14 @@ pub fn settle(wanted: &[IsrChange], mut outcomes: IsrChangeResults, queue: &IsrC
         match outcome {
             // Another follower may wait to join.
             IsrAlterationOutcome::Accepted { .. } => {
-                partition.leading().altered(alteration, outcome);
+                partition.altered(alteration, outcome);
                 queue.add(partition);
             }
             IsrAlterationOutcome::NotApplied | IsrAlterationOutcome::Retry => {
-                partition.leading().altered(alteration, outcome);
+                partition.altered(alteration, outcome);
                 is_done = false;
             }
-            IsrAlterationOutcome::Unknown => partition.leading().altered(alteration, outcome),
+            IsrAlterationOutcome::Unknown => partition.altered(alteration, outcome),
         }
     }
     is_done
@@ -124,23 +131,10 @@ pub fn outcomes_of_response(response: &AlterPartitionResponse<'_>, wanted: &[Isr
                     isr: partition.isr.iter().map(BrokerId).collect(),
                     partition_epoch: partition.partition_epoch,
                 },
-                error => failure(error),
+                error => IsrAlterationOutcome::from_error(error),
             };
             outcomes.insert(key, outcome);
         }
     }
     outcomes
-}
-
-/// Returns the result for a partition that the controller has not changed as requested, or that has another leader
-/// epoch now.
-fn failure(error: ErrorCode) -> IsrAlterationOutcome {
-    match error {
-        ErrorCode::INELIGIBLE_REPLICA | ErrorCode::INVALID_REQUEST | ErrorCode::OPERATION_NOT_ATTEMPTED => {
-            IsrAlterationOutcome::NotApplied
-        }
-        ErrorCode::NOT_CONTROLLER => IsrAlterationOutcome::Retry,
-        // The change may be committed nevertheless, so the leader must not take it for refused.
-        _ => IsrAlterationOutcome::Unknown,
-    }
 }

@@ -41,7 +41,7 @@ impl ReplicaDirs {
             for (index, partition) in topic.partitions() {
                 let Some(known) = partition.directory(broker) else { continue };
                 let place = match hosted.open_partition(index) {
-                    Some(open) if open.following().is_withdrawn() => ReplicaLocation::Nowhere,
+                    Some(open) if open.follower_status().is_withdrawn() => ReplicaLocation::Nowhere,
                     Some(open) => self.dirs.id_of(open.dir()).map_or(ReplicaLocation::Unknown, ReplicaLocation::In),
                     None if hosted.is_offline(index) && partition.replicas.len() > 1 => ReplicaLocation::Nowhere,
                     None => ReplicaLocation::Unknown,
@@ -57,7 +57,7 @@ impl ReplicaDirs {
 /// Returns whether a replica of a topic that has changed `since` is withdrawn. Nothing but its own progress ends that.
 pub(super) fn has_withdrawn(view: &View, since: &ViewMark) -> bool {
     let mut partitions = view.topics_since(since).into_iter().flat_map(|topic| topic.open_partitions());
-    partitions.any(|open| open.following().is_withdrawn())
+    partitions.any(|open| open.follower_status().is_withdrawn())
 }
 
 /// The place of a replica's log on this node.

@@ -95,7 +95,7 @@ fn give_up_on(broker: BrokerId, dir: &DirProgress, led: &IsrUpdateContext) {
     let text = format!("node {broker} has copied nothing for {} s and leaves the in-sync replicas of", dir.idle_checks);
     let cause = format!("node {broker} stands still, or its disk does, or its link to this node is down");
     let (mut event, view) = (Event::new(kind::IN_SYNC, text, cause), led.published.load());
-    for partition in dir.behind.iter().filter(|partition| partition.leading().give_up_on(broker)) {
+    for partition in dir.behind.iter().filter(|partition| partition.give_up_on(broker)) {
         if let Some(topic) = view.image().topic_by_id(partition.topic_id()) {
             event.add(&topic.name, Some(partition.index().0));
         }

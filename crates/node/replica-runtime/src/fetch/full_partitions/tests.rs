@@ -141,8 +141,8 @@ fn change(all: &mut [Arc<Partition>], rng: &Rng, may_replace: bool) {
         1 | 2 => lead_alone(chosen, epoch + 1),
         3 => follow(chosen, &assignment(&[THIS, 2], &[THIS, 2], Some(THIS), epoch + 1)),
         4 | 5 => _ = fetched(chosen, 2, end.0, epoch),
-        6 => _ = chosen.advance_start(chosen.high_watermark().offset, &chosen.upkeep().retention()),
-        7 if may_replace => _ = std::mem::replace(chosen, partition()).hosting().retire_to_move(),
+        6 => _ = chosen.advance_start(chosen.high_watermark().offset, &chosen.retention()),
+        7 if may_replace => _ = std::mem::replace(chosen, partition()).retire_to_move(),
         _ => append(chosen),
     }
 }

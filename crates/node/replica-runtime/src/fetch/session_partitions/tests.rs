@@ -168,10 +168,10 @@ fn an_idle_follower_that_has_left_the_isr_is_heard_with_its_next_request() {
     without.partition_epoch += 1;
     follow(&partition, &without);
     respond(&mut session, &view, &sender);
-    assert!(partition.leading().awaits_fetch(BrokerId(2)), "a request from before says nothing about the follower now");
+    assert!(partition.awaits_fetch(BrokerId(2)), "a request from before says nothing about the follower now");
     session.update(&view, 18, &FetchRequest::default());
     respond(&mut session, &view, &sender);
-    assert!(!partition.leading().awaits_fetch(BrokerId(2)));
+    assert!(!partition.awaits_fetch(BrokerId(2)));
     assert!(session.queue.is_empty());
 }
 
@@ -179,7 +179,7 @@ fn an_idle_follower_that_has_left_the_isr_is_heard_with_its_next_request() {
 fn a_partition_that_replaces_another_one_learns_the_offset_of_an_idle_follower() {
     let (old, new) = (partition(), partition());
     let (mut session, sender) = idle_follower(&view(&old), &old);
-    old.hosting().retire_to_move().unwrap();
+    old.retire_to_move().unwrap();
     follow(&new, &assignment(&[THIS, 2], &[THIS, 2], Some(THIS), 1));
     respond(&mut session, &view(&new), &sender);
     assert_eq!(new.followers()[0].end, Some(Offset(0)));

@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use record::Offset;
-use replica::{Health, RepairObstacle, RepairStep, ReplicaRoles, repair_step};
+use replica::{Assignment, Health, RepairObstacle, RepairStep, ReplicaRoles, repair_step};
 use storage::{DamagedSegment, LogScrub, RepairError, RepairOptions};
 
 use super::Scrubber;
@@ -31,19 +31,20 @@ impl Scrubber {
     pub(super) fn repair_known(&self, failures: &mut FailedRepairs, interval: Duration) {
         let mut known = Vec::new();
         for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
-            let damaged = partition.upkeep().seal_damaged();
+            let damaged = partition.seal_damaged();
             known.extend(damaged.into_iter().map(|base_offset| (key(&partition, base_offset), Arc::clone(&partition))));
         }
         failures.keep_only(|key| known.iter().any(|(known, _)| known == key));
         for (key @ (.., base_offset), partition) in known {
-            let Some(assignment) = self.assignment(&partition).filter(|_| !partition.following().is_leaving()) else {
+            let Some(assignment) = self.assignment(&partition).filter(|_| !partition.follower_status().is_leaving())
+            else {
                 continue;
             };
             if !failures.is_due(&key, assignment.partition_epoch, self.clock.monotonic(), interval) {
                 continue;
             }
             // The damage may have grown since the last check.
-            let Some(scrub) = partition.upkeep().scrub() else { continue };
+            let Some(scrub) = partition.scrub() else { continue };
             match scrub.check(base_offset, &|bytes| self.pace(bytes, &self.repairs)) {
                 Ok(damaged) => damaged.into_iter().for_each(|damaged| _ = self.repair(&partition, &damaged, failures)),
                 Err(error) => self.note_failure(&partition, key, &RepairError::from(error).into(), failures),
@@ -59,7 +60,7 @@ impl Scrubber {
         failures: &mut FailedRepairs,
     ) -> Result<(), RepairFailure> {
         // A compaction of the same log would write files of the same names.
-        if !partition.upkeep().cleaning().claim_for_repair() {
+        if !partition.cleaning().claim_for_repair() {
             return Err(RepairError::Interrupted.into());
         }
         let mut repaired = self.take_steps(partition, damaged);
@@ -68,7 +69,7 @@ impl Scrubber {
         {
             repaired = self.repair_rest(partition, damaged.base_offset());
         }
-        partition.upkeep().cleaning().release();
+        partition.cleaning().release();
         let key = key(partition, damaged.base_offset());
         match &repaired {
             Ok(()) => failures.forget(&key),
@@ -79,7 +80,7 @@ impl Scrubber {
 
     /// Repairs what is left of the segment at `base_offset` after the log start offset has risen.
     fn repair_rest(&self, partition: &Arc<Partition>, base_offset: Offset) -> Result<(), RepairFailure> {
-        let scrub = partition.upkeep().scrub().ok_or(RepairError::Interrupted)?;
+        let scrub = partition.scrub().ok_or(RepairError::Interrupted)?;
         match scrub.check(base_offset, &|bytes| self.pace(bytes, &self.repairs)).map_err(RepairError::from)? {
             Some(damaged) => self.take_steps(partition, &damaged),
             None => Ok(()),
@@ -107,7 +108,7 @@ impl Scrubber {
                     patched => return Ok(patched.map(|kept| self.note_rewritten(partition, &kept))?),
                 },
                 RepairStep::Copy => {
-                    partition.following().withdraw();
+                    partition.withdraw_from_isr();
                     self.dirs.withdrawals.notify_one();
                     return Err(RepairFailure::Copying);
                 }
@@ -117,8 +118,7 @@ impl Scrubber {
     }
 
     fn prepare<'a>(&'a self, partition: &'a Partition) -> Result<(LogScrub, OtherReplicas<'a>), RepairError> {
-        let (scrub, assignment) =
-            partition.upkeep().scrub().zip(self.assignment(partition)).ok_or(RepairError::Interrupted)?;
+        let (scrub, assignment) = partition.scrub().zip(self.assignment(partition)).ok_or(RepairError::Interrupted)?;
         Ok((scrub, OtherReplicas::new(self, partition, assignment)?))
     }
 
@@ -132,17 +132,17 @@ impl Scrubber {
         work(&RepairOptions {
             sources: &others.sources(),
             pace: &|bytes| self.pace(bytes, &self.repairs),
-            rebuild_transactions: &|rebuild| partition.upkeep().rebuild_transactions(rebuild),
+            rebuild_transactions: &|rebuild| partition.rebuild_transactions(rebuild),
         })
     }
 
     /// Notes that a segment has been written again, whose damaged file is at the path `kept`.
     fn note_rewritten(&self, partition: &Partition, kept: &Path) {
-        if let Err(error) = partition.upkeep().restore_first_epochs() {
+        if let Err(error) = partition.restore_first_epochs() {
             tracing::warn!(log = partition.reader().log_name(), %error,
                 "the leader epochs of repaired records could not be restored");
         }
-        partition.upkeep().cleaning().note_repaired();
+        partition.cleaning().note_repaired();
         partition.wake_fetches();
         self.metrics.repaired_segments.fetch_add(1, Relaxed);
         let (log, kept) = (partition.reader().log_name(), kept.display());
@@ -183,19 +183,19 @@ impl Scrubber {
 
     /// Has the replicas copy their logs that have withdrawn, and that the controller has taken out of the ISR.
     pub(super) fn copy_withdrawn(&self) {
-        for partition in self.partitions().iter().filter(|partition| partition.following().is_leaving()) {
+        for partition in self.partitions().iter().filter(|partition| partition.follower_status().is_leaving()) {
             let Some(assignment) = self.assignment(partition) else { continue };
             let log = partition.reader().log_name();
             if let Err(reason) = self.verify_source(partition, &assignment) {
                 tracing::debug!(log, %reason, "a damaged replica keeps its log until its leader is intact");
                 continue;
             }
-            match partition.following().copy_if_out(&assignment, self.broker) {
+            match partition.recopy_if_withdrawn(Assignment { own: self.broker, partition: &assignment }) {
                 Ok(None) => {}
                 Ok(Some(files)) => {
-                    let due = self.clock.monotonic() + partition.upkeep().file_delete_delay();
+                    let due = self.clock.monotonic() + partition.file_delete_delay();
                     files.into_iter().for_each(|path| self.trash.add(path, due));
-                    partition.upkeep().cleaning().note_repaired();
+                    partition.cleaning().note_repaired();
                     self.metrics.followers.recopied();
                     tracing::warn!(log, "a damaged replica has left the ISR, and is copied from its leader again");
                 }

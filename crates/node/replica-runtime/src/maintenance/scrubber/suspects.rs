@@ -45,11 +45,11 @@ impl Scrubber {
         }
         // Only sealed segments on the disk can be checked.
         if segment == partition.reader().end().segment {
-            partition.upkeep().seal_for_scrub()
+            partition.seal_for_scrub()
         } else {
-            partition.upkeep().await_rolled()
+            partition.await_rolled()
         }
-        let Some(scrub) = partition.upkeep().scrub() else { return };
+        let Some(scrub) = partition.scrub() else { return };
         match scrub.check(segment, &|bytes| self.pace(bytes, &self.repairs)) {
             Ok(Some(damaged)) => {
                 report(partition, &damaged);
@@ -71,7 +71,7 @@ impl Scrubber {
 /// Leaves a suspect segment to a check of the whole log, which reports its errors and stays due until it succeeds.
 fn put_off(partition: &Partition, segment: Offset) {
     if !partition.reader().has_known_damage(segment) {
-        partition.upkeep().cleaning().suspect();
+        partition.cleaning().suspect();
     }
     give_up_waiting(partition, segment);
 }

@@ -17,8 +17,8 @@ fn bounds(leader: &TestReplica) -> LeaderOffsets {
 
 /// Copies everything from `leader` that the follower lacks.
 fn copy(follower: &TestReplica, leader: &TestReplica) -> Result<RemovedSegmentFiles, FollowerAppendError> {
-    let from = follower.following().fetch_from().expect("the node follows");
-    follower.following().append_copies(&from, &leader.records(from.end), bounds(leader), NOW)
+    let from = follower.fetch_position().expect("the node follows");
+    follower.append_fetched(&from, &leader.records(from.end), bounds(leader), NOW)
 }
 
 #[test]
@@ -26,15 +26,15 @@ fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
     let (leader, follower) = (TestReplica::leading(&[1, 1, 3]), TestReplica::following(3));
     let from = |end, last_epoch| {
         let (end, last_epoch) = (Offset(end), LeaderEpoch(last_epoch));
-        Some(FollowerFetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0), is_doubted: false })
+        Some(FetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0), needs_verification: false })
     };
-    assert_eq!(follower.following().fetch_from(), from(0, -1));
+    assert_eq!(follower.fetch_position(), from(0, -1));
     let records = leader.records(Offset(0));
     let committed = LeaderOffsets { high_watermark: Offset(4), log_start: Offset(0) };
-    follower.following().append_copies(&follower.following().fetch_from().unwrap(), &records, committed, NOW).unwrap();
+    follower.append_fetched(&follower.fetch_position().unwrap(), &records, committed, NOW).unwrap();
     assert_eq!(follower.records(Offset(0)), records);
     assert_eq!(follower.high_watermark().offset, Offset(4));
-    assert_eq!(follower.following().fetch_from(), from(6, 3));
+    assert_eq!(follower.fetch_position(), from(6, 3));
     copy(&follower, &leader).unwrap();
     assert_eq!((follower.high_watermark().offset, follower.traffic().lag()), (Offset(6), Some(0)));
 }
@@ -42,31 +42,33 @@ fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
 #[test]
 fn nothing_of_an_earlier_leader_gets_into_the_log() {
     let (leader, follower) = (TestReplica::leading(&[1]), TestReplica::following(1));
-    let (from, records) = (follower.following().fetch_from().unwrap(), leader.records(Offset(0)));
-    let append = || follower.following().append_copies(&from, &records, bounds(&leader), NOW);
+    let (from, records) = (follower.fetch_position().unwrap(), leader.records(Offset(0)));
+    let append = || follower.append_fetched(&from, &records, bounds(&leader), NOW);
     follower.follow(2);
-    assert!(matches!(append(), Err(FollowerAppendError::OtherEpoch)));
+    assert!(matches!(append(), Err(FollowerAppendError::Response(ResponseError::OtherEpoch))));
     assert!(matches!(
-        follower.following().realign(from.epoch, Offset(5), Offset(9)),
-        Err(FollowerAppendError::OtherEpoch)
+        follower.realign(from.epoch, Offset(5)..Offset(9)),
+        Err(FollowerAppendError::Response(ResponseError::OtherEpoch))
     ));
     follower.lead(3);
-    assert!(matches!(append(), Err(FollowerAppendError::OtherEpoch)));
-    assert_eq!((follower.following().fetch_from(), follower.end()), (None, Offset(0)));
-    follower.hosting().retire();
+    assert!(matches!(append(), Err(FollowerAppendError::Response(ResponseError::OtherEpoch))));
+    assert_eq!((follower.fetch_position(), follower.end()), (None, Offset(0)));
+    follower.retire();
     assert!(matches!(append(), Err(FollowerAppendError::Unavailable(_))));
 }
 
 #[test]
 fn a_repeated_response_adds_no_record_twice() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
-    let (from, records) = (follower.following().fetch_from().unwrap(), leader.records(Offset(0)));
-    let append =
-        |from: &FollowerFetchPosition| follower.following().append_copies(from, &records, bounds(&leader), NOW);
+    let (from, records) = (follower.fetch_position().unwrap(), leader.records(Offset(0)));
+    let append = |from: &FetchPosition| follower.append_fetched(from, &records, bounds(&leader), NOW);
     append(&from).unwrap();
-    assert!(matches!(append(&from), Err(FollowerAppendError::OtherEnd { fetched: Offset(0), end: Offset(4) })));
+    assert!(matches!(
+        append(&from),
+        Err(FollowerAppendError::Response(ResponseError::OtherEnd { fetched: Offset(0), end: Offset(4) }))
+    ));
     // A leader that sends other offsets than it was asked for.
-    assert!(matches!(append(&follower.following().fetch_from().unwrap()), Err(FollowerAppendError::Misplaced(_))));
+    assert!(matches!(append(&follower.fetch_position().unwrap()), Err(FollowerAppendError::Misplaced(_))));
     assert_eq!(follower.records(Offset(0)), records);
 }
 
@@ -76,10 +78,7 @@ fn gaps_of_a_compacted_log_are_copied() {
     let records = leader.records(Offset(0));
     let batch = records.len() / 3;
     let compacted = [&records[..batch], &records[2 * batch..]].concat();
-    follower
-        .following()
-        .append_copies(&follower.following().fetch_from().unwrap(), &compacted, bounds(&leader), NOW)
-        .unwrap();
+    follower.append_fetched(&follower.fetch_position().unwrap(), &compacted, bounds(&leader), NOW).unwrap();
     assert_eq!((follower.records(Offset(0)), follower.end()), (compacted, Offset(6)));
 }
 
@@ -88,17 +87,20 @@ fn records_that_could_harm_the_log_are_refused() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     let records = leader.records(Offset(0));
     let append = |records: &[u8]| {
-        follower
-            .following()
-            .append_copies(&follower.following().fetch_from().unwrap(), records, bounds(&leader), NOW)
-            .unwrap_err()
+        follower.append_fetched(&follower.fetch_position().unwrap(), records, bounds(&leader), NOW).unwrap_err()
     };
     let mut damaged = records.clone();
     *damaged.last_mut().unwrap() ^= 1;
-    assert!(matches!(append(&damaged), FollowerAppendError::Invalid(_)));
-    assert!(matches!(append(&records[..records.len() / 2 - 1]), FollowerAppendError::Cut(Offset(0))));
+    assert!(matches!(append(&damaged), FollowerAppendError::Response(ResponseError::Invalid(_))));
+    assert!(matches!(
+        append(&records[..records.len() / 2 - 1]),
+        FollowerAppendError::Response(ResponseError::PartialBatch(Offset(0)))
+    ));
     leader.append_in(&[2]);
-    assert!(matches!(append(&leader.records(Offset(0))), FollowerAppendError::LaterEpoch(LeaderEpoch(2))));
+    assert!(matches!(
+        append(&leader.records(Offset(0))),
+        FollowerAppendError::Response(ResponseError::LaterEpoch(LeaderEpoch(2)))
+    ));
     assert_eq!(follower.end(), Offset(0));
 }
 
@@ -129,7 +131,7 @@ fn with_durable_acknowledgements_the_leader_learns_of_copies_when_they_are_on_di
     assert!(!follower.can_report_log_end());
     drop(release);
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-    runtime.block_on(follower.following().wait_for_required_flush());
+    runtime.block_on(follower.wait_for_required_flush());
     assert!(follower.can_report_log_end());
 }
 
@@ -139,7 +141,7 @@ fn deletions_of_the_leader_are_followed_as_far_as_records_are_committed() {
     copy(&follower, &leader).unwrap();
     let end = |high_watermark, log_start| {
         let bounds = LeaderOffsets { high_watermark: Offset(high_watermark), log_start: Offset(log_start) };
-        follower.following().append_copies(&follower.following().fetch_from().unwrap(), &[], bounds, NOW).unwrap();
+        follower.append_fetched(&follower.fetch_position().unwrap(), &[], bounds, NOW).unwrap();
         follower.log_start_offset().0
     };
     assert_eq!([end(6, 0), end(6, 3), end(6, 1)], [0, 3, 3], "it never goes back");
@@ -155,12 +157,12 @@ fn agree(own: &[i32], leaders: &[i32]) -> Vec<i64> {
     follower.follow(epoch);
     let mut ends = Vec::new();
     loop {
-        let from = follower.following().fetch_from().unwrap();
+        let from = follower.fetch_position().unwrap();
         // The leader's rule for a diverging epoch (KIP-595).
-        let known = leader.end_of_epoch(from.last_epoch).unwrap().map(|(epoch, end)| EpochEnd { epoch, end });
+        let known = leader.end_of_epoch(from.last_epoch).unwrap();
         match known.filter(|known| known.epoch < from.last_epoch || known.end < from.end) {
             Some(diverging) => {
-                let truncated = follower.following().truncate_diverging(from.epoch, diverging).unwrap();
+                let truncated = follower.truncate_diverging(from.epoch, diverging).unwrap();
                 assert_eq!(truncated.to, follower.end());
                 ends.push(truncated.to.0);
             }
@@ -194,7 +196,7 @@ fn a_log_outside_of_the_leaders_range_is_truncated_or_begins_again() {
     {
         let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
         copy(&follower, &leader).unwrap();
-        let truncated = follower.following().realign(LeaderEpoch(1), Offset(start), Offset(end)).unwrap();
+        let truncated = follower.realign(LeaderEpoch(1), Offset(start)..Offset(end)).unwrap();
         assert_eq!((truncated.from, truncated.to), (Offset(4), Offset(log_end)));
         assert_eq!(truncated.lost_committed, lost_committed);
         assert_eq!(truncated.removed.quarantined.is_some(), lost_committed);
@@ -206,10 +208,10 @@ fn a_log_outside_of_the_leaders_range_is_truncated_or_begins_again() {
 #[test]
 fn an_empty_log_continues_in_the_middle_of_a_batch() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
-    follower.following().realign(LeaderEpoch(1), Offset(3), Offset(4)).unwrap();
+    follower.realign(LeaderEpoch(1), Offset(3)..Offset(4)).unwrap();
     let bounds = LeaderOffsets { high_watermark: Offset(4), log_start: Offset(3) };
     let records = leader.records(Offset(3));
-    follower.following().append_copies(&follower.following().fetch_from().unwrap(), &records, bounds, NOW).unwrap();
+    follower.append_fetched(&follower.fetch_position().unwrap(), &records, bounds, NOW).unwrap();
     assert_eq!((follower.log_start_offset(), follower.end()), (Offset(3), Offset(4)));
     assert_eq!(follower.records(Offset(3)), records);
 }
@@ -230,7 +232,7 @@ fn a_damaged_replica_is_copied_from_the_damage_on_once_nobody_relies_on_it() {
     for (isr, end) in [(&[THIS, OTHER][..], 6), (&[OTHER], 2)] {
         let assignment = assignment(&[THIS, OTHER], isr, Some(OTHER), 1);
         follow(&follower, &assignment);
-        follower.following().drop_damage(&assignment, BrokerId(THIS));
+        follower.begin_following(Assignment { own: BrokerId(THIS), partition: &assignment });
         assert_eq!(follower.end(), Offset(end), "{isr:?}");
     }
     assert!(has_previous(&sim), "the leader may lack the records behind the damage");
@@ -254,14 +256,11 @@ fn a_follower_passes_the_damage_of_its_leader_with_its_own_records_or_keeps_them
         let (follower, assignment) =
             (TestReplica::reopened(&sim), assignment(&[THIS, OTHER], &[OTHER], Some(OTHER), 1));
         follow(&follower, &assignment);
-        follower.following().drop_damage(&assignment, BrokerId(THIS));
+        follower.begin_following(Assignment { own: BrokerId(THIS), partition: &assignment });
         let readable = if is_same_batch { &[] } else { &all[batch..2 * batch] };
         let bounds = LeaderOffsets { high_watermark: Offset(8), log_start: Offset(0) };
-        follower
-            .following()
-            .append_copies(&follower.following().fetch_from().unwrap(), readable, bounds, Timestamp(0))
-            .unwrap();
-        follower.following().pass_leaders_damage(LeaderEpoch(1), Timestamp(0)).unwrap();
+        follower.append_fetched(&follower.fetch_position().unwrap(), readable, bounds, Timestamp(0)).unwrap();
+        follower.apply_leader_damage(LeaderEpoch(1), Timestamp(0)).unwrap();
         assert_eq!(follower.records(Offset(0)), if is_same_batch { &all[..batch] } else { &all });
         assert_eq!(copy(&follower, &leader).unwrap().quarantined.is_some(), is_same_batch);
     }
@@ -271,11 +270,11 @@ fn a_follower_passes_the_damage_of_its_leader_with_its_own_records_or_keeps_them
 fn the_offsets_that_a_new_leader_skips_belong_to_its_own_epoch() {
     let replica = TestReplica::leading(&[1]);
     replica.follow(2);
-    replica.importing().set_offset_floor(Offset(100));
+    replica.set_offset_floor(Offset(100));
     assert_eq!(replica.end(), Offset(2));
     follow(&replica, &assignment(&[THIS, OTHER], &[THIS], Some(THIS), 3));
     assert_eq!(replica.end(), Offset(100));
-    assert_eq!(replica.end_of_epoch(LeaderEpoch(1)).unwrap(), Some((LeaderEpoch(1), Offset(2))));
+    assert_eq!(replica.end_of_epoch(LeaderEpoch(1)).unwrap(), Some((LeaderEpoch(1), Offset(2)).into()));
 }
 
 fn has_previous(sim: &SimDisk) -> bool {
@@ -299,16 +298,13 @@ fn records_that_may_be_committed_go_to_quarantine() {
         let mut follower = TestReplica::new(&sim, TopicConfig::default(), Pool::inline());
         follower.follow(1);
         let bounds = LeaderOffsets { high_watermark: Offset(2), log_start: Offset(0) };
-        follower
-            .following()
-            .append_copies(&follower.following().fetch_from().unwrap(), &leader.records(Offset(0)), bounds, NOW)
-            .unwrap();
+        follower.append_fetched(&follower.fetch_position().unwrap(), &leader.records(Offset(0)), bounds, NOW).unwrap();
         for stop in stops {
             follower = follower.restarted(&sim, *stop, 1);
         }
         follower.follow(2);
         let leaders = EpochEnd { epoch: LeaderEpoch(1), end: Offset(to) };
-        let kept = follower.following().truncate_diverging(LeaderEpoch(2), leaders).unwrap().removed.quarantined;
+        let kept = follower.truncate_diverging(LeaderEpoch(2), leaders).unwrap().removed.quarantined;
         let kept = kept.map(|dir| Disk::sim(sim.clone()).read(&dir.join(format!("{to:020}.log"))).unwrap());
         assert_eq!(kept, is_kept.then(|| leader.records(Offset(to))), "{stops:?} {to}");
         assert_eq!(follower.end(), Offset(to));
@@ -321,7 +317,7 @@ fn records_of_epochs_that_the_metadata_has_lost_go_to_quarantine() {
     for leaders_end in [3, 20] {
         let follower = TestReplica::leading(&[1, 2, 5]);
         follower.follow(2);
-        let truncated = follower.following().realign(LeaderEpoch(2), Offset(0), Offset(leaders_end)).unwrap();
+        let truncated = follower.realign(LeaderEpoch(2), Offset(0)..Offset(leaders_end)).unwrap();
         assert!(truncated.removed.quarantined.is_some());
         assert_eq!(follower.end(), Offset(2));
     }
@@ -339,10 +335,8 @@ fn a_follower_of_a_compacted_topic_starts_over_at_a_gap_and_then_passes_it() {
     // The high watermark of a leader that has just started says nothing about how far the copy is.
     let bounds = LeaderOffsets { high_watermark: Offset(0), log_start: Offset(0) };
     let append = |index: usize| {
-        let removed = follower
-            .following()
-            .append_copies(&follower.following().fetch_from().unwrap(), batches[index], bounds, NOW)
-            .unwrap();
+        let removed =
+            follower.append_fetched(&follower.fetch_position().unwrap(), batches[index], bounds, NOW).unwrap();
         (removed.is_recopied, follower.end().0, has_previous(&sim))
     };
     assert_eq!([append(0), append(1)], [(false, 2, false), (false, 4, false)]);

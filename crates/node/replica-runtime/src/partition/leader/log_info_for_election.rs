@@ -1,7 +1,5 @@
 //! Describes the log of a replica for the election of a leader.
 
-use std::sync::atomic::Ordering::Relaxed;
-
 use metadata::Broker;
 use metadata::decide::{LeaderEpochOffsetRange, ReplicaLog};
 use record::LeaderEpoch;
@@ -13,23 +11,19 @@ impl Partition {
     /// Returns whether this node leads the partition in an earlier epoch than its log has, because the metadata is
     /// older than the log.
     pub fn leads_in_outdated_epoch(&self) -> bool {
-        self.is_led_here() && self.was_opened_above(self.leader_epoch())
+        self.is_led_here() && self.role.was_opened_above(self.leader_epoch())
     }
 
     /// Corrects a damaged leader epoch in the last batch, which would win elections. No leader has had an epoch above
     /// `highest`.
     pub(crate) fn refute_epoch_above(&self, highest: LeaderEpoch) {
         let refute = |log: &mut Log| log.refute_epoch_above(highest).then(|| log.latest_epoch());
-        if self.was_opened_above(highest)
+        if self.role.was_opened_above(highest)
             && let Ok(Some(corrected)) = self.log.with(refute)
         {
-            self.opened_epoch.store(corrected.0.into(), Relaxed);
-            self.cleaning.suspect();
+            self.role.correct_opened_epoch(corrected);
+            self.cleaning().suspect();
         }
-    }
-
-    fn was_opened_above(&self, epoch: LeaderEpoch) -> bool {
-        self.opened_epoch.load(Relaxed) > i64::from(epoch.0)
     }
 
     /// Describes the log of this replica, which `broker` has; `None` if the log is out of service.

@@ -50,7 +50,7 @@ fn all_fetched(partition: &Arc<Partition>, offset: i64, epoch: i32) {
 /// Stops the partition as a node does, and returns what the next start makes of its files. It has no role yet.
 fn restarted(partition: &Arc<Partition>) -> Arc<Partition> {
     partition.note_high_watermark();
-    let OutOfServiceLog::Log(log) = partition.hosting().retire() else { panic!("the partition has its log") };
+    let OutOfServiceLog::Log(log) = partition.retire() else { panic!("the partition has its log") };
     let dir = Arc::clone(log.dir());
     log.close().unwrap();
     let topic = TopicConfig::default();
@@ -183,7 +183,7 @@ fn a_follower_never_shows_more_than_its_own_log() {
     let partition = restarted(&partition);
     follow(&partition, &assignment(&ALL, &ALL, Some(2), 2));
     let after = |of_leader| {
-        partition.leaders_high_watermark(Offset(of_leader));
+        partition.follow_high_watermark(Offset(of_leader));
         high_watermark(&partition)
     };
     assert_eq!([0, 2, 1, 10].map(after), [0, 2, 2, 3]);
@@ -229,7 +229,7 @@ fn consumers_read_from_a_close_replica_that_is_in_sync_and_has_their_record() {
     fetched(&partition, 2, 1, 2).unwrap();
     let closest = |nearer: &[i32], offset| {
         let nearer: Vec<BrokerId> = nearer.iter().copied().map(BrokerId).collect();
-        partition.leading().closest_of(&nearer, Offset(offset)).map(|id| id.0)
+        partition.closest_of(&nearer, Offset(offset)).map(|id| id.0)
     };
     assert_eq!(closest(&[2, 3], 1), Some(2));
     assert_eq!(closest(&[2, 3], 2), None, "broker 2 lacks the record");
@@ -240,10 +240,10 @@ fn consumers_read_from_a_close_replica_that_is_in_sync_and_has_their_record() {
 fn records_are_deleted_when_all_living_followers_have_deleted_them() {
     let partition = replicated(TopicConfig::default());
     append(&partition);
-    let low = |is_alive: &dyn Fn(BrokerId) -> bool| partition.leading().low_watermark(is_alive).0;
+    let low = |is_alive: &dyn Fn(BrokerId) -> bool| partition.low_watermark(is_alive).0;
     assert_eq!(low(&|_| true), -1, "no follower has fetched yet");
     all_fetched(&partition, 1, 1);
-    partition.advance_start(Offset(1), &partition.upkeep().retention()).unwrap();
+    partition.advance_start(Offset(1), &partition.retention()).unwrap();
     assert_eq!(low(&|_| true), 0);
     fetched(&partition, 2, 1, 1).unwrap();
     assert_eq!((low(&|_| true), low(&|id| id == BrokerId(2))), (0, 1));
@@ -291,7 +291,7 @@ fn replicas_that_are_being_added_count_unless_all_controllers_leave_them_out() {
             image.apply(&controller.into()).unwrap();
         }
         let assignment = &image.topic("t").unwrap().partitions[0];
-        partition.hosting().count_like_controllers(assignment, &image);
+        partition.count_like_controllers(replica::Assignment { own: BrokerId(THIS), partition: assignment }, &image);
         follow(&partition, assignment);
         assert_eq!(partition.check_in_sync().is_ok(), takes_records, "{levels:?}");
     }
@@ -332,7 +332,7 @@ fn a_follower_in_a_failed_log_directory_does_not_join() {
         let topic = TopicRecord { name: "t".into(), topic_id: partition.topic_id() };
         let end = LogEnd { offset: Offset(3), epoch: LeaderEpoch(0) };
         let image = Image::restore(Uuid([1; 16]), end, &[topic.into(), replicas.into(), broker.into()]).unwrap();
-        partition.leading().alteration(&image, Duration::from_secs(30), Duration::ZERO).is_some()
+        partition.alteration(&image, Duration::from_secs(30), Duration::ZERO).is_some()
     };
     assert!(!joins(failed));
     assert!(joins(working));

@@ -53,7 +53,7 @@ fn partition_on(sim: &SimDisk, before: impl FnOnce(&mut Log)) -> Arc<Partition> 
 #[test]
 fn an_epoch_below_the_first_ends_where_the_log_starts_and_one_above_the_leaders_has_no_end() {
     let partition = partition();
-    let end = |epoch| partition.end_of_epoch(LeaderEpoch(epoch)).unwrap().map(|(epoch, end)| (epoch.0, end.0));
+    let end = |epoch| partition.end_of_epoch(LeaderEpoch(epoch)).unwrap().map(|found| (found.epoch.0, found.end.0));
     assert_eq!(end(5), Some((5, 2)));
     assert_eq!(end(4), Some((4, 0)));
     assert_eq!(end(0), Some((0, 0)));
@@ -94,7 +94,7 @@ fn records_cannot_be_deleted_beyond_the_high_watermark() {
 #[test]
 fn a_retired_partition_refuses_to_delete_records_and_to_find_epochs() {
     let partition = partition();
-    drop(partition.hosting().retire());
+    drop(partition.retire());
     let deleted = partition.mark_deleted(Offset(1));
     assert!(matches!(deleted, Err(DeleteRecordsError::Partition(PartitionAppendError::Deleted))), "{deleted:?}");
     assert!(matches!(partition.end_of_epoch(LeaderEpoch(5)), Err(PartitionAppendError::Deleted)));
@@ -108,7 +108,7 @@ fn clients_learn_of_a_higher_start_although_the_segments_could_not_be_removed() 
     partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new()).unwrap();
     partition.report_next_change(ReadUpperBound::HighWatermark, &changes, 7).unwrap();
     sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).times(u64::MAX));
-    partition.advance_start(Offset(2), &partition.upkeep().retention()).unwrap_err();
+    partition.advance_start(Offset(2), &partition.retention()).unwrap_err();
     let mut changed = Vec::new();
     changes.take(|number, _| changed.push(number));
     assert_eq!((partition.log_start_offset(), changed), (Offset(2), vec![7]));

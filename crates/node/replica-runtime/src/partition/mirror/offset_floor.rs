@@ -3,35 +3,32 @@
 //! A log may end below such offsets after a lost disk or an unclean election, also long after the failover. The leader
 //! skips them with a marker. So no group has to move back, and none skips a new record.
 
-use crate::partition::Importing;
-use std::sync::atomic::Ordering;
-
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 use storage::{AppendAsFollowerError, Log};
 
 use crate::partition::restore::stamp_all;
 use crate::partition::{Partition, PartitionAppendError};
 
-impl Importing<'_> {
+impl Partition {
     /// Sets the lowest offset that a producer may get.
-    pub fn set_offset_floor(self, floor: Offset) {
-        self.0.offset_floor.store(floor.0, Ordering::Relaxed);
+    pub fn set_offset_floor(&self, floor: Offset) {
+        self.settings.set_offset_floor(floor);
     }
 
     /// Skips the offsets up to the floor if this node leads the partition. Blocks.
     ///
     /// # Errors
     /// The log can't be written.
-    pub fn reach_offset_floor(self) -> Result<(), PartitionAppendError> {
-        self.0.log.with(|log| {
-            if self.0.is_led_here() { self.0.skip_to_floor(log, self.0.leader_epoch()) } else { Ok(()) }
-        })??;
-        self.0.log_has_grown();
+    pub fn reach_offset_floor(&self) -> Result<(), PartitionAppendError> {
+        self.log.with(
+            |log| {
+                if self.is_led_here() { self.skip_to_floor(log, self.leader_epoch()) } else { Ok(()) }
+            },
+        )??;
+        self.log_has_grown();
         Ok(())
     }
-}
 
-impl Partition {
     /// Appends a marker just below the floor, unless the log has got there. This node leads in `epoch`.
     #[inline]
     pub(in crate::partition) fn skip_to_floor(
@@ -39,11 +36,11 @@ impl Partition {
         log: &mut Log,
         epoch: LeaderEpoch,
     ) -> Result<(), PartitionAppendError> {
-        let floor = self.offset_floor.load(Ordering::Relaxed);
+        let floor = self.settings.offset_floor().0;
         if floor == 0 || floor <= self.reader.end().offset.0 {
             return Ok(());
         }
-        let (end, now) = (self.reader.end().offset, self.now());
+        let (end, now) = (self.reader.end().offset, self.flusher.now());
         // The epoch must begin before the gap. Otherwise a replica that returns with the lost records would keep them.
         if log.latest_epoch() < epoch && end.0 < floor - 1 {
             append_marker(log, end, epoch, now)?;

@@ -29,8 +29,8 @@ impl Scrubber {
         }
 
         // After an error the next repair tries again, and a failed log directory is reported elsewhere.
-        let Ok(files) = partition.advance_start(start, &partition.upkeep().retention()) else { return false };
-        let due = self.clock.monotonic() + partition.upkeep().file_delete_delay();
+        let Ok(files) = partition.advance_start(start, &partition.retention()) else { return false };
+        let due = self.clock.monotonic() + partition.file_delete_delay();
         for path in files {
             self.trash.add(path, due);
         }

@@ -33,7 +33,7 @@ impl Scrubber {
     /// Carries out the orders that wait, without a limit on the rate.
     pub(in crate::maintenance::scrubber) fn salvage_as_ordered(&self, failures: &mut FailedRepairs) {
         for partition in self.all_partitions() {
-            let Some(job) = partition.upkeep().take_salvage() else { continue };
+            let Some(job) = partition.take_salvage() else { continue };
             let salvaged = self.at_full_rate(|| self.salvage(&partition, &job.order, failures));
             let _ = job.outcome.send(salvaged.map_or_else(|other| other, SalvageOutcome::Salvaged));
         }
@@ -54,11 +54,11 @@ impl Scrubber {
                 "a mirror gives up nothing, because it would seem complete; delete it to copy it anew",
             ));
         }
-        if !partition.upkeep().cleaning().claim_for_repair() {
+        if !partition.cleaning().claim_for_repair() {
             return Err(RepairError::Interrupted.into());
         }
         let salvaged = self.salvage_claimed(partition, &damaged, order);
-        partition.upkeep().cleaning().release();
+        partition.cleaning().release();
         salvaged
     }
 
@@ -73,8 +73,8 @@ impl Scrubber {
         for segment in partition.reader().suspects() {
             self.check_suspect(partition, segment, failures);
         }
-        for base_offset in partition.upkeep().seal_damaged() {
-            let scrub = partition.upkeep().scrub().ok_or(RepairError::Interrupted)?;
+        for base_offset in partition.seal_damaged() {
+            let scrub = partition.scrub().ok_or(RepairError::Interrupted)?;
             let checked = scrub.check(base_offset, &|bytes| self.pace(bytes, &self.repairs));
             let Some(damaged) = checked.map_err(RepairError::from)? else { continue };
             match self.repair(partition, &damaged, failures) {

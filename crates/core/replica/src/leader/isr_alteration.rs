@@ -1,9 +1,10 @@
 //! Changes of a partition's ISR, which its leader requests from the controller (AlterPartition, KIP-497).
 
 use record::{BrokerId, LeaderEpoch};
+use wire::ErrorCode;
 
 /// A change of a partition's ISR that the leader requests from the controller.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct IsrAlteration {
     /// The leader epoch in which the leader requests the change.
     pub leader_epoch: LeaderEpoch,
@@ -14,7 +15,7 @@ pub struct IsrAlteration {
 }
 
 /// The result of a request to change the ISR.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum IsrAlterationOutcome {
     /// The controller has changed the set, or had that set already.
     Accepted {
@@ -36,5 +37,20 @@ pub enum IsrAlterationOutcome {
 impl IsrAlteration {
     pub(crate) fn contains(&self, replica: BrokerId) -> bool {
         self.isr.iter().any(|(member, _)| *member == replica)
+    }
+}
+
+impl IsrAlterationOutcome {
+    /// Returns the result for a partition that the controller has not changed as requested, or that has another leader
+    /// epoch now.
+    pub fn from_error(error: ErrorCode) -> IsrAlterationOutcome {
+        match error {
+            ErrorCode::INELIGIBLE_REPLICA | ErrorCode::INVALID_REQUEST | ErrorCode::OPERATION_NOT_ATTEMPTED => {
+                IsrAlterationOutcome::NotApplied
+            }
+            ErrorCode::NOT_CONTROLLER => IsrAlterationOutcome::Retry,
+            // The change may be committed nevertheless, so the leader must not take it for refused.
+            _ => IsrAlterationOutcome::Unknown,
+        }
     }
 }

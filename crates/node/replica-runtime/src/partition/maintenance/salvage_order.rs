@@ -6,7 +6,7 @@ use record::Offset;
 use storage::{SalvagePlan, TransactionResults};
 use tokio::sync::oneshot;
 
-use crate::partition::Upkeep;
+use crate::partition::Partition;
 
 /// An order to salvage a replica, or to tell what that would change.
 #[derive(Clone, Debug, Default)]
@@ -38,16 +38,16 @@ pub(crate) struct SalvageJob {
     pub(crate) outcome: oneshot::Sender<SalvageOutcome>,
 }
 
-impl Upkeep<'_> {
+impl Partition {
     /// Passes `order` to the scrubber, and returns its outcome. It replaces an order that the scrubber has not taken.
-    pub fn order_salvage(self, order: SalvageOrder) -> impl Future<Output = SalvageOutcome> + use<> {
+    pub fn order_salvage(&self, order: SalvageOrder) -> impl Future<Output = SalvageOutcome> + use<> {
         let (outcome, received) = oneshot::channel();
         // The scrubber may be busy with other logs for long, and most replicas of a topic have no damage.
-        if self.0.reader.damaged_segments() == 0 && !self.awaits_check() {
+        if self.reader.damaged_segments() == 0 && !self.awaits_check() {
             let _ = outcome.send(SalvageOutcome::Intact);
         } else {
-            *self.0.salvage.lock() = Some(Box::new(SalvageJob { order, outcome }));
-            self.0.scrubber.wake();
+            *self.maintenance.salvage.lock() = Some(Box::new(SalvageJob { order, outcome }));
+            self.maintenance.wake_scrubber();
         }
         async {
             received.await.unwrap_or_else(|_| SalvageOutcome::Busy("the replica has got another order".to_owned()))
@@ -55,7 +55,7 @@ impl Upkeep<'_> {
     }
 
     /// Returns the order that waits for the scrubber, unless nobody waits for its outcome any more.
-    pub(crate) fn take_salvage(self) -> Option<Box<SalvageJob>> {
-        self.0.salvage.lock().take().filter(|job| !job.outcome.is_closed())
+    pub(crate) fn take_salvage(&self) -> Option<Box<SalvageJob>> {
+        self.maintenance.salvage.lock().take().filter(|job| !job.outcome.is_closed())
     }
 }

@@ -72,13 +72,13 @@ impl FollowerProgress {
 }
 
 /// The state of one follower in one leader epoch.
-#[derive(Clone, Debug)]
-pub(crate) struct Follower {
-    pub(crate) id: BrokerId,
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) struct RemoteReplica {
+    pub(super) id: BrokerId,
     /// The broker epoch of the latest fetch; -1 before the first one.
-    pub(crate) broker_epoch: i64,
+    pub(super) broker_epoch: i64,
     /// The end of the follower's log; `None` before the first fetch.
-    pub(crate) end: Option<LogPosition>,
+    pub(super) end: Option<LogPosition>,
     log_start: Option<Offset>,
     /// The time of the latest fetch, and the end of the leader's log at that time.
     latest_fetch: Option<(Duration, Offset)>,
@@ -87,31 +87,31 @@ pub(crate) struct Follower {
     /// (KIP-227) it only fetches partitions with new records.
     is_idle: bool,
     /// `true` if the follower has not caught up for `replica.lag.time.max.ms`.
-    pub(crate) is_late: bool,
+    pub(super) is_late: bool,
     /// `true` if the controller has removed or refused the follower, and it has not fetched since, or only during the
     /// pause after a refusal. Its broker may be dead or cut off, whatever the follower had before.
-    pub(crate) awaits_fetch: bool,
+    pub(super) awaits_fetch: bool,
     /// `true` if the follower's latest fetch had more records than the one before, and is not older than
     /// `replica.lag.time.max.ms`.
     is_advancing: bool,
     /// The time of the latest fetch that got on, while the follower was out of sync and lacked committed
     /// records; `None` if that is longer ago than [`DELETIONS_WAIT`].
-    pub(crate) catching_up: Option<Duration>,
+    pub(super) catching_up: Option<Duration>,
     /// The offset of the latest fetch, even if that was lower than `end`.
     fetch_offset: Option<Offset>,
     /// The broker epoch in which the follower may not become in sync, according to the cluster metadata.
     barred_epoch: Option<i64>,
     /// The number of times in a row that the controller has refused to take the follower into the ISR.
-    pub(crate) refusals: u32,
+    pub(super) refusals: u32,
     /// The time at which the follower has last been about to join the ISR.
     joined_at: Duration,
 }
 
-impl Follower {
+impl RemoteReplica {
     /// Creates the state of a follower that has not fetched yet. One that is in sync has time to catch up from `now`
     /// on.
-    pub(crate) fn new(id: BrokerId, in_sync_since: Option<Duration>) -> Follower {
-        Follower {
+    pub(super) fn new(id: BrokerId, in_sync_since: Option<Duration>) -> RemoteReplica {
+        RemoteReplica {
             id,
             broker_epoch: -1,
             end: None,
@@ -135,7 +135,7 @@ impl Follower {
     /// A fetch without a broker epoch changes nothing either. A broker of Apache Kafka sends such fetches until it has
     /// registered. Nobody knows whether the present process has sent one, or an earlier process whose records are lost.
     /// Apache Kafka counts them.
-    pub(crate) fn fetched(&mut self, fetch: &FollowerFetch, now: Duration) -> Result<(), FetchError> {
+    pub(super) fn fetched(&mut self, fetch: &FollowerFetch, now: Duration) -> Result<(), FetchError> {
         if fetch.broker_epoch == -1 {
             return Ok(());
         }
@@ -187,7 +187,7 @@ impl Follower {
     }
 
     /// Notes a fetch at `offset` of a follower that is out of sync and lacks committed records.
-    pub(crate) fn fetched_behind(&mut self, offset: Offset, now: Duration) {
+    pub(super) fn fetched_behind(&mut self, offset: Offset, now: Duration) {
         // A follower that repeats its offset is stuck, and must not hold back compactions forever.
         if self.fetch_offset.replace(offset) != Some(offset) {
             self.catching_up = Some(now);
@@ -196,7 +196,7 @@ impl Follower {
 
     /// Decides whether the follower is late, and whether it may become in sync. `registered_epoch` is the epoch of its
     /// broker if that is neither fenced nor about to stop.
-    pub(crate) fn judge(
+    pub(super) fn judge(
         &mut self,
         leader_end: Offset,
         registered_epoch: Option<i64>,
@@ -217,30 +217,30 @@ impl Follower {
     }
 
     /// Returns whether the follower may become in sync, as far as is known.
-    pub(crate) fn may_join(&self) -> bool {
+    pub(super) fn may_join(&self) -> bool {
         !self.awaits_fetch && self.barred_epoch != Some(self.broker_epoch)
     }
 
     /// Returns whether the follower still copies the log: it has caught up lately, or it gets on. While too few
     /// replicas are in sync the high watermark stands, so a follower that has stopped has all committed records, too.
-    pub(crate) fn is_copying(&self) -> bool {
+    pub(super) fn is_copying(&self) -> bool {
         !self.is_late || self.is_advancing
     }
 
     /// Makes the follower late until it has caught up again.
-    pub(crate) fn forget_catching_up(&mut self) {
+    pub(super) fn forget_catching_up(&mut self) {
         (self.caught_up_at, self.latest_fetch, self.is_idle, self.is_late) = (None, None, false, true);
     }
 
     /// Gives the follower time to catch up, because it becomes in sync at `now`.
-    pub(crate) fn joins(&mut self, now: Duration) {
+    pub(super) fn joins(&mut self, now: Duration) {
         self.caught_up_at = self.caught_up_at.max(Some(now));
         self.is_late = false;
         self.joined_at = now;
     }
 
     /// Notes that the controller has refused to take the follower into the ISR.
-    pub(crate) fn refused(&mut self) {
+    pub(super) fn refused(&mut self) {
         self.refusals = self.refusals.saturating_add(1);
         self.awaits_fetch = true;
     }
@@ -254,7 +254,7 @@ impl Follower {
     }
 
     /// Returns the progress of the follower for people and metrics.
-    pub(crate) fn progress(&self, is_in_sync: bool) -> FollowerProgress {
+    pub(super) fn progress(&self, is_in_sync: bool) -> FollowerProgress {
         FollowerProgress {
             follower: self.id,
             end: self.end.map(|end| end.offset),
