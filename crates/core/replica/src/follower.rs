@@ -210,19 +210,24 @@ impl Follower {
         }
     }
 
-    /// Decides on a response in `epoch` that names a `diverging` epoch (KIP-595).
+    /// Decides on the response to a fetch from `fetched` that names a `diverging` epoch (KIP-595).
     ///
     /// # Errors
     /// The response is outdated, or would remove nothing. The next fetch would then get the same response for ever.
     pub fn handle_divergence(
         &self,
-        epoch: LeaderEpoch,
+        fetched: &FetchPosition,
         diverging: EpochEnd,
         log: &LogFacts<'_>,
     ) -> Result<LogChange, ResponseError> {
-        self.check_epoch(epoch)?;
-
+        self.check_epoch(fetched.epoch)?;
+        // The log may have been truncated since, and may have acknowledged other records up to the same offset.
         let end = log.offsets.end;
+        let has_other_last_record = end > log.offsets.local_start && log.last_epoch() != fetched.last_epoch;
+        if end != fetched.end || has_other_last_record {
+            return Err(ResponseError::OtherEnd { fetched: fetched.end, end });
+        }
+
         let own = log.epochs.end_of(diverging.epoch, end).map(EpochEnd::from);
         let to = truncation_offset(diverging, own, end);
         if to >= end {

@@ -42,7 +42,7 @@ pub enum ResponseError {
     #[error("the leader epoch has changed since the fetch")]
     OtherEpoch,
     /// The follower's log has changed since the fetch, so the response doesn't continue it.
-    #[error("the log has ended at offset {end} since the fetch from offset {fetched}")]
+    #[error("the log has changed since the fetch from offset {fetched}, and now ends at {end}")]
     OtherEnd {
         /// The offset of the fetch.
         fetched: Offset,

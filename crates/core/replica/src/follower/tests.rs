@@ -68,6 +68,11 @@ fn position(follower: &Follower, end: i64) -> FetchPosition {
     follower.poll_fetch(offsets(0, end), |_| EPOCH).unwrap()
 }
 
+/// Returns the position of a fetch from the end of `log`.
+fn end_of(log: &LogFacts<'_>) -> FetchPosition {
+    follower(in_sync()).poll_fetch(log.offsets, |offset| log.epochs.at(offset)).unwrap()
+}
+
 /// Returns the response of a leader whose high watermark is 10.
 fn response<'a>(fetched: &FetchPosition, records: &'a [u8]) -> FetchedRecords<'a> {
     FetchedRecords::check(fetched, records, LeaderOffsets { high_watermark: Offset(10), log_start: Offset(0) }).unwrap()
@@ -101,7 +106,7 @@ fn records_that_the_leader_lacks_are_deleted_only_if_they_are_known_to_be_uncomm
         let log = LogFacts { stored_committed_end: Offset(stored_end), ..facts(&epochs, offsets(1, 4)) };
 
         let diverging = EpochEnd { epoch: LeaderEpoch(3), end: Offset(to) };
-        assert_eq!(follower.handle_divergence(EPOCH, diverging, &log), Ok(truncate(to, expected)), "{case}");
+        assert_eq!(follower.handle_divergence(&end_of(&log), diverging, &log), Ok(truncate(to, expected)), "{case}");
     }
 }
 
@@ -111,7 +116,8 @@ fn a_truncation_of_compacted_records_is_followed_by_a_new_copy() {
     let epochs = leader_epochs(&[3, 3, 3, 3]);
     let log = LogFacts { compacted_to: Some(Offset(3)), ..facts(&epochs, offsets(1, 4)) };
 
-    let change = follower.handle_divergence(EPOCH, EpochEnd { epoch: LeaderEpoch(3), end: Offset(2) }, &log).unwrap();
+    let diverging = EpochEnd { epoch: LeaderEpoch(3), end: Offset(2) };
+    let change = follower.handle_divergence(&end_of(&log), diverging, &log).unwrap();
     assert_eq!(change, LogChange::Truncate { to: Offset(2), fate: Fate::Quarantined, was_compacted: true });
     let next = follower.handle_changed(change, log.offsets, offsets(1, 2));
     assert_eq!(next, Some(LogChange::Recopy { from: Offset(0), cause: RecopyCause::Compaction }));
@@ -121,8 +127,21 @@ fn a_truncation_of_compacted_records_is_followed_by_a_new_copy() {
 fn a_divergence_that_removes_nothing_is_an_error() {
     let epochs = leader_epochs(&[3, 3]);
     let diverging = EpochEnd { epoch: LeaderEpoch(3), end: Offset(2) };
-    let decided = follower(in_sync()).handle_divergence(EPOCH, diverging, &facts(&epochs, offsets(0, 2)));
+    let log = facts(&epochs, offsets(0, 2));
+    let decided = follower(in_sync()).handle_divergence(&end_of(&log), diverging, &log);
     assert_eq!(decided, Err(ResponseError::NoDivergence(diverging)));
+}
+
+#[test]
+fn a_late_divergence_removes_no_records_that_were_fetched_since() {
+    let fetched = end_of(&facts(&leader_epochs(&[3]), offsets(0, 1)));
+    let diverging = EpochEnd { epoch: LeaderEpoch(3), end: Offset(0) };
+    for epochs in [&[5][..], &[5, 5]] {
+        let end = epochs.len() as i64;
+        let epochs = leader_epochs(epochs);
+        let decided = follower(in_sync()).handle_divergence(&fetched, diverging, &facts(&epochs, offsets(0, end)));
+        assert_eq!(decided, Err(ResponseError::OtherEnd { fetched: Offset(1), end: Offset(end) }));
+    }
 }
 
 #[test]
@@ -152,7 +171,7 @@ fn no_response_of_an_earlier_leader_changes_the_log() {
 
         let errors = [
             follower.handle_records(&fetched, &response(&fetched, &records), log.offsets, None, Timestamp(0)).err(),
-            follower.handle_divergence(EPOCH, EpochEnd { epoch: LeaderEpoch(3), end: Offset(1) }, &log).err(),
+            follower.handle_divergence(&fetched, EpochEnd { epoch: LeaderEpoch(3), end: Offset(1) }, &log).err(),
             follower.handle_out_of_range(EPOCH, Offset(0)..Offset(1), &log).err(),
             follower.handle_leader_damage(EPOCH, log.offsets, false).err(),
         ];

@@ -140,15 +140,15 @@ impl Partition {
         }
     }
 
-    /// Applies the `diverging` epoch in the response to a fetch in `epoch`. The logs may still differ afterwards, and
-    /// then the next response says so.
+    /// Applies the `diverging` epoch in the response to a fetch from `fetched`. The logs may still differ afterwards,
+    /// and then the next response says so.
     pub fn truncate_diverging(
         &self,
-        epoch: LeaderEpoch,
+        fetched: &FetchPosition,
         diverging: EpochEnd,
     ) -> Result<Truncation, FollowerAppendError> {
         self.remove_records(|log, follower| {
-            Ok(Some(follower.handle_divergence(epoch, diverging, &self.log_facts(log)?)?))
+            Ok(Some(follower.handle_divergence(fetched, diverging, &self.log_facts(log)?)?))
         })
     }
 

@@ -74,7 +74,7 @@ impl FollowerAppender {
                 Ok(FetchOutcome::Continue)
             }
             LeaderResponse::Diverging(leaders) => {
-                self.truncated(followed, &partition, partition.truncate_diverging(fetched.epoch, leaders)?);
+                self.truncated(followed, &partition, partition.truncate_diverging(fetched, leaders)?);
                 Ok(FetchOutcome::Continue)
             }
             LeaderResponse::OutOfRange => Ok(FetchOutcome::OutOfRange),

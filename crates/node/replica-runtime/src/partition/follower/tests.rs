@@ -162,7 +162,7 @@ fn agree(own: &[i32], leaders: &[i32]) -> Vec<i64> {
         let known = leader.end_of_epoch(from.last_epoch).unwrap();
         match known.filter(|known| known.epoch < from.last_epoch || known.end < from.end) {
             Some(diverging) => {
-                let truncated = follower.truncate_diverging(from.epoch, diverging).unwrap();
+                let truncated = follower.truncate_diverging(&from, diverging).unwrap();
                 assert_eq!(truncated.to, follower.end());
                 ends.push(truncated.to.0);
             }
@@ -304,7 +304,8 @@ fn records_that_may_be_committed_go_to_quarantine() {
         }
         follower.follow(2);
         let leaders = EpochEnd { epoch: LeaderEpoch(1), end: Offset(to) };
-        let kept = follower.truncate_diverging(LeaderEpoch(2), leaders).unwrap().removed.quarantined;
+        let fetched = follower.fetch_position().unwrap();
+        let kept = follower.truncate_diverging(&fetched, leaders).unwrap().removed.quarantined;
         let kept = kept.map(|dir| Disk::sim(sim.clone()).read(&dir.join(format!("{to:020}.log"))).unwrap());
         assert_eq!(kept, is_kept.then(|| leader.records(Offset(to))), "{stops:?} {to}");
         assert_eq!(follower.end(), Offset(to));
