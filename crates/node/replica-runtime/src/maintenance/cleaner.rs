@@ -221,6 +221,11 @@ impl Cleaner {
 
     /// Compacts a part of the log of `partition`. Returns `false` if that was impossible.
     fn clean(&self, partition: &Partition, part: DirtyLogRange, settings: &CleanerConfig) -> bool {
+        // Markers decide which records stay, and may lie behind `part`. No power failure may take them back.
+        if !make_durable(partition) {
+            return false;
+        }
+
         let trusted = self.clock.trusted_ms();
         let now = Timestamp(trusted.unwrap_or_else(|| self.clock.stamp_ms()));
         let Some(compaction) = partition.compaction() else { return false };
@@ -304,6 +309,13 @@ impl Cleaner {
         }
         if is_stopping { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
     }
+}
+
+/// Syncs the log of `partition`. Returns whether all records that it had before are on disk.
+fn make_durable(partition: &Partition) -> bool {
+    let end = partition.reader().end().offset;
+    partition.flush();
+    partition.reader().durable_end().offset >= end
 }
 
 #[cfg(test)]
