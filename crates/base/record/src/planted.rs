@@ -16,6 +16,8 @@ pub enum Bug {
     RestartsForgetRemoteRecords,
     /// A leader that was elected without all records doesn't compare its log with the store.
     ElectionsIgnoreTheStore,
+    /// A log whose oldest segments are missing begins with the first one that it has.
+    MissingSegmentsCountAsDeleted,
     /// A fetch gets batches unseen, however old they are.
     ReadsAreNotVerified,
     /// A reader continues with the next segment where one lacks batches, although another replica has them.

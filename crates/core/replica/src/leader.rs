@@ -390,6 +390,14 @@ impl Leader {
         self.followers.iter().map(|follower| follower.progress(self.term.isr.contains(&follower.id)))
     }
 
+    /// Forgets when and how fast the followers have fetched, but not whether they are late.
+    #[cfg(feature = "search")]
+    pub fn forget_pace(&mut self, now: Duration) {
+        for follower in &mut self.followers {
+            follower.forget_pace(now);
+        }
+    }
+
     /// Notes that now the replicas in `isr` are in sync. Those that leave hold nothing back until they have caught
     /// up again, and don't return without a new fetch.
     fn replace_in_sync(&mut self, isr: &[BrokerId]) {

@@ -31,7 +31,8 @@ pub enum RoleChange {
     /// Create a [`Leader`](crate::Leader) for a replica that has led alone so far. Its epoch begins at the high
     /// watermark, because it has committed everything on its own.
     AddFirstFollowers(PartitionState),
-    /// Pass the state to [`Leader::update`](crate::Leader::update). Within one epoch the followers' progress stays valid.
+    /// Pass the state to [`Leader::update`](crate::Leader::update). Within one epoch the progress of the followers
+    /// stays valid.
     UpdateIsr(PartitionState),
     /// Drop the [`Leader`](crate::Leader), if there is one.
     BecomeFollower,

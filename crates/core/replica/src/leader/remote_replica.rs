@@ -232,6 +232,19 @@ impl RemoteReplica {
         (self.caught_up_at, self.latest_fetch, self.is_idle, self.is_late) = (None, None, false, true);
     }
 
+    /// Resets the fields that only decide when the follower becomes late, and what compactions keep for it.
+    #[cfg(feature = "search")]
+    pub(super) fn forget_pace(&mut self, now: Duration) {
+        self.caught_up_at = (!self.is_late).then_some(now);
+        self.latest_fetch = None;
+        self.is_idle = false;
+        self.is_advancing = false;
+        self.catching_up = None;
+        self.fetch_offset = None;
+        // The bar of a process that has not fetched, or no longer does, has no effect.
+        self.barred_epoch = self.barred_epoch.filter(|epoch| *epoch == self.broker_epoch && self.end.is_some());
+    }
+
     /// Gives the follower time to catch up, because it becomes in sync at `now`.
     pub(super) fn joins(&mut self, now: Duration) {
         self.caught_up_at = self.caught_up_at.max(Some(now));
