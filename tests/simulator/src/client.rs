@@ -13,12 +13,12 @@ use metadata::decide::{
     AllocateProducerIds, CreateTopics, DeleteTopics, NewTopic, TopicDefaults, TopicSelector, UnregisterBroker,
 };
 use metadata::{Image, MetadataOp, Refusal, Reply};
-use record::{Offset, Uuid};
+use record::{BrokerId, Offset, ProducerId, Uuid};
 
-use crate::client::transactional_producers::TransactionalProducers;
+use crate::client::transactional_producers::{TransactionRequest, TransactionalProducers, keyed_record};
 use crate::invariants::committed_records::CommittedRecords;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{KeyedRecord, MachineId, NewRecord, Packet, RecordContent, Request, Response};
+use crate::network::packet::{MachineId, NewRecord, Packet, RecordContent, Request, Response};
 use crate::node::preformed_cluster::CONTROLLERS;
 use crate::topic_settings::{DURABLE, is_compacted, topic_configs};
 
@@ -46,6 +46,8 @@ pub(crate) struct Client {
     /// The confirmed records without a key: their partitions, offsets and values.
     records: Vec<(PartitionKey, Offset, u64)>,
     pub(crate) transactions: TransactionalProducers,
+    /// The response to the latest request of a script, until the script takes it.
+    pub(crate) scripted_response: Option<Response>,
     /// The number of changes that controllers have confirmed.
     pub(crate) confirmed: u64,
     /// The number of records that brokers have confirmed.
@@ -60,6 +62,9 @@ enum PendingRequest {
     Unregister,
     Write(NewRecord),
     Read(PartitionKey),
+    /// A record of this transactional producer, or a request of its coordinator.
+    Transaction(ProducerId),
+    Scripted,
 }
 
 /// The answers that the client got about a topic.
@@ -164,9 +169,23 @@ impl Client {
     }
 
     /// Returns a record or a marker for a compacted topic, and its receiver; `None` if the partition has no leader.
-    pub(crate) fn write_keyed(&mut self, rng: &Rng, image: &Image, now: Duration) -> Option<(MachineId, Packet)> {
-        let (key, record) = self.transactions.next(rng, image, now)?;
-        self.write_to(image, key, RecordContent::Keyed(record))
+    pub(crate) fn write_keyed(&mut self, rng: &Rng, image: &Arc<Image>, now: Duration) -> Option<(MachineId, Packet)> {
+        if rng.below(3) > 0
+            && let Some((producer, request)) = self.transactions.next(image, now, self.request_ids + 1)
+        {
+            let (leader, request) = match request {
+                TransactionRequest::Produce(record) => {
+                    (leader_of(image, record.partition)?, Request::Produce(vec![record]))
+                }
+                TransactionRequest::Marker(leader, frame) => (address_of(image, leader)?, Request::Marker(frame)),
+            };
+            return Some((leader, self.send(PendingRequest::Transaction(producer), request)));
+        }
+
+        let topic = any(rng, image.topics().iter().filter(|topic| is_compacted(&topic.name)))?;
+        let key = (topic.id, topic.partitions().next()?.0);
+        self.transactions.start(rng, key, now);
+        self.write_to(image, key, keyed_record(rng, None))
     }
 
     /// Returns the request to write a record to a partition, and its receiver; `None` if the partition has no leader.
@@ -176,34 +195,37 @@ impl Client {
         key: PartitionKey,
         content: RecordContent,
     ) -> Option<(MachineId, Packet)> {
-        let (leader, record) = (leader_of(image, key)?, NewRecord { partition: key, content, waits_for_all: true });
-        let RecordContent::Keyed(KeyedRecord::Marker(producer, result)) = content else {
-            return Some((leader, self.produce(vec![record])));
-        };
-        Some((leader, self.send(PendingRequest::Write(record), Request::Marker(key, producer, result))))
+        let record = NewRecord { partition: key, content, waits_for_all: true };
+        Some((leader_of(image, key)?, self.produce(vec![record])))
+    }
+
+    /// Returns the packet for the `request` of a script, whose response goes to `scripted_response`.
+    pub(crate) fn scripted_request(&mut self, request: Request) -> Packet {
+        self.send(PendingRequest::Scripted, request)
     }
 
     /// Takes the response to a request.
     pub(crate) fn receive(
         &mut self,
         id: u64,
-        response: &Response,
+        response: Response,
         committed: &CommittedRecords,
+        (rng, now): (&Rng, Duration),
     ) -> Result<(), Violation> {
         // The operator's requests and abandoned writes have no entry.
         let Some(pending) = self.open.remove(&id) else { return Ok(()) };
-        match (pending, response) {
+        match (pending, &response) {
             (PendingRequest::Write(record), Response::Produce(Some(offset))) => {
                 self.written += 1;
-                match record.content {
-                    RecordContent::Plain(value) if record.waits_for_all => {
-                        committed.check_acknowledged(&record.partition, *offset)?;
-                        self.records.push((record.partition, *offset, value));
-                    }
-                    RecordContent::Keyed(KeyedRecord::Marker(producer, _)) => self.transactions.ended(producer),
-                    RecordContent::Plain(_) | RecordContent::Keyed(_) => {}
+                if let (RecordContent::Plain(value), true) = (record.content, record.waits_for_all) {
+                    committed.check_acknowledged(&record.partition, *offset)?;
+                    self.records.push((record.partition, *offset, value));
                 }
             }
+            (PendingRequest::Transaction(producer), _) => {
+                self.transactions.receive((producer, id), &response, committed, (rng, now))?;
+            }
+            (PendingRequest::Scripted, _) => self.scripted_response = Some(response),
             (PendingRequest::Read(key), Response::Consume(batches)) => committed.check_fetched(&key, batches)?,
             (_, Response::Controller(Err(RequestError::NotController))) => self.target = self.target % 3 + 1,
             (pending, Response::Controller(Ok(ControllerResponse::Change(reply)))) => self.confirm(&pending, reply)?,
@@ -274,7 +296,7 @@ impl Client {
 
     /// Forgets all answers of controllers, because one continues alone and may lack decisions.
     pub(crate) fn forget_decisions(&mut self) {
-        self.open.retain(|_, pending| matches!(pending, PendingRequest::Write(_)));
+        self.open.retain(|_, pending| matches!(pending, PendingRequest::Write(_) | PendingRequest::Transaction(_)));
         self.topics.clear();
         self.blocks.clear();
     }
@@ -305,8 +327,11 @@ fn busy_partition(rng: &Rng, image: &Image) -> Option<PartitionKey> {
 
 /// Returns the address of a partition's leader.
 fn leader_of(image: &Image, key: PartitionKey) -> Option<MachineId> {
-    let leader = image.broker(image.topic_by_id(key.0)?.partition(key.1)?.leader?)?;
-    Some(MachineId::from(leader.endpoints[0].port))
+    address_of(image, image.topic_by_id(key.0)?.partition(key.1)?.leader?)
+}
+
+fn address_of(image: &Image, broker: BrokerId) -> Option<MachineId> {
+    Some(MachineId::from(image.broker(broker)?.endpoints[0].port))
 }
 
 /// Requests a block of producer ids for a broker.

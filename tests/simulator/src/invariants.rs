@@ -4,6 +4,7 @@ pub(crate) mod balancer_moves;
 pub(crate) mod committed_records;
 pub(crate) mod compacted_records;
 pub(crate) mod metadata_history;
+pub(crate) mod process_order;
 pub(crate) mod replaced_leaders;
 pub(crate) mod unclean_stops;
 pub(crate) mod violation;

@@ -1,11 +1,13 @@
 //! Simulates clusters in virtual time. One seed decides everything that happens.
 //!
 //! The controllers, the observers, the broker lifecycles, the partitions with their logs, the followers, and the
-//! handlers of Produce and Fetch are the real ones; machines, disks, clocks and the network are simulated.
+//! handlers of Produce, Fetch and WriteTxnMarkers are the real ones. So is the code that applies metadata to the logs.
+//! Machines, disks, clocks and the network are simulated.
 //!
 //! [`simulate`] has three controllers and five brokers. For [`CHAOS`] processes are killed, lose power, stand still and
 //! shut down gracefully; disks get slow and fail, and one controller loses its metadata; links break in one direction
-//! or both; messages are lost, late and doubled; and wall clocks jump. Then all faults end.
+//! or both; messages are lost, late and doubled; requests arrive after their retries, or after their senders have
+//! died; and wall clocks jump. Then all faults end.
 //!
 //! In [`operate`], nodes found and join their cluster, and an operator carries out some [`Operation`]s. Transactions
 //! and compactions run meanwhile. After each operation the cluster must recover without help, and consumers must get
@@ -23,6 +25,8 @@
 //!   records (KIP-966). Records may get lost on one replica of a partition at a time;
 //! * `acks=all` is acknowledged only for committed records, and consumers get no others;
 //! * a leader that was replaced longer ago than a lease lasts acknowledges nothing;
+//! * a transaction ends as a whole, with the result that its coordinator has decided;
+//! * no process takes the registration from its successor;
 //! * a parked request is woken when its response is due.
 //!
 //! And at the end:
@@ -38,6 +42,8 @@
 //! [`damage_disks`] is another one, in which the disks of one partition change bytes and lose files. The scrubber must
 //! repair them, and no consumer may notice.
 //!
+//! A [`script`] runs the same cluster without random faults, for scenarios of a few lines.
+//!
 //! [`ProtocolRule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must
 //! lead to a violation. [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
 
@@ -50,8 +56,10 @@ mod network;
 mod node;
 mod one_partition;
 mod protocol_rules;
+mod removed_files;
 mod report;
 mod scenarios;
+pub mod script;
 mod tiering;
 mod topic_settings;
 mod world;
@@ -90,4 +98,11 @@ pub fn tier_records(seed: u64) -> Result<SimulationReport, Violation> {
 /// Simulates one partition with damage. Six successive seeds have all kinds of topics with and without periodic checks.
 pub fn damage_disks(seed: u64) -> Result<SimulationReport, Violation> {
     damage::scenario::simulate(seed)
+}
+
+/// Lets the simulated nodes print their logs if the variable `OTTLA_SIMULATOR_LOG` has a filter, such as `info`.
+pub fn log_as_asked() {
+    if let Ok(filter) = std::env::var("OTTLA_SIMULATOR_LOG") {
+        tracing_subscriber::fmt().with_env_filter(filter).without_time().with_target(false).with_ansi(false).init();
+    }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use host::Rng;
 
-use crate::network::packet::{CLIENT, MachineId, Packet, Request, Response};
+use crate::network::packet::{CLIENT, MachineId, Packet, PacketKind, Request, Response};
 
 /// The state of all links between nodes.
 #[derive(Debug)]
@@ -50,22 +50,28 @@ impl Network {
 /// The faults that hit one kind of messages, as a proxy or a firewall between the nodes causes them.
 #[derive(Debug, Default)]
 pub(crate) struct PacketFilters {
-    /// The nodes whose fetches of partitions are lost.
-    pub(crate) silent_followers: BTreeSet<MachineId>,
+    /// The senders and kinds of the messages that are lost.
+    pub(crate) lost: BTreeSet<(MachineId, PacketKind)>,
+    /// The senders and kinds of the messages that go to `held`.
+    pub(crate) holding: BTreeSet<(MachineId, PacketKind)>,
+    /// The messages that are held back until a scenario delivers them, with their senders and receivers.
+    pub(crate) held: Vec<(MachineId, MachineId, Packet)>,
     /// The nodes whose probes a firewall refuses, although they run.
     pub(crate) refusing: BTreeSet<MachineId>,
-    /// The nodes whose registrations are lost, so that only their controllers work.
-    pub(crate) unregistered: BTreeSet<MachineId>,
     /// `true` while all messages between the members of the quorum are lost.
     pub(crate) cuts_quorum: bool,
     /// `true` if requests to change ISRs arrive once more, seconds later.
     pub(crate) repeats_alterations: bool,
-    /// The requests to change ISRs that are held back, with their senders and receivers; `None` if they pass.
-    pub(crate) held: Option<Vec<(MachineId, MachineId, Packet)>>,
+    /// The share of the requests between nodes that are late, in percent. For fetches and reports it is a tenth.
+    pub(crate) late: u64,
 }
 
-/// The longest time after which a repeated request arrives, in milliseconds.
-const REPEAT_MS: u64 = 12_000;
+/// The longest time for which the network keeps a late request. That outlasts all time-outs, and a restart of a node.
+pub(crate) const LATE_MAX: Duration = Duration::from_secs(12);
+
+fn late_delay(rng: &Rng) -> Duration {
+    Duration::from_millis(rng.below(LATE_MAX.as_millis() as u64))
+}
 
 impl PacketFilters {
     /// Returns a message from `from` as it arrives.
@@ -86,18 +92,43 @@ impl PacketFilters {
         packet: &Packet,
         delays: &mut Vec<Duration>,
     ) {
-        match packet {
-            Packet::Quorum(_) if self.cuts_quorum => delays.clear(),
-            Packet::Request(_, Request::Replicate(_)) if self.silent_followers.contains(&from) => delays.clear(),
-            _ if packet.is_registration() && self.unregistered.contains(&from) => delays.clear(),
-            _ if packet.is_alteration() => match &mut self.held {
-                Some(held) => {
-                    held.push((from, to, packet.clone()));
-                    delays.clear();
-                }
-                None => delays.extend(self.repeats_alterations.then(|| Duration::from_millis(rng.below(REPEAT_MS)))),
-            },
-            _ => {}
+        if self.cuts_quorum && matches!(packet, Packet::Quorum(_)) {
+            return delays.clear();
+        }
+        let Some(kind) = packet.kind() else { return };
+        if self.lost.contains(&(from, kind)) {
+            return delays.clear();
+        }
+        if self.holding.contains(&(from, kind)) {
+            self.held.push((from, to, packet.clone()));
+            return delays.clear();
+        }
+        if kind == PacketKind::IsrChange && self.repeats_alterations {
+            delays.push(late_delay(rng));
+        }
+    }
+
+    /// Decides whether the network keeps a late copy of `packet`, and returns the time that it needs. Then the `delays`
+    /// of the prompt copies may be cleared.
+    pub(crate) fn keep_late(&self, rng: &Rng, packet: &Packet, delays: &mut Vec<Duration>) -> Option<Duration> {
+        if delays.is_empty() || !self.is_late(packet.kind()?, rng) {
+            return None;
+        }
+        // The sender's retry may arrive at once, or only after its time-out.
+        if rng.below(2) == 0 {
+            delays.clear();
+        }
+        Some(late_delay(rng))
+    }
+
+    fn is_late(&self, kind: PacketKind, rng: &Rng) -> bool {
+        match kind {
+            // A response can't arrive after its sender has closed the connection.
+            PacketKind::ReplicaFetchResponse => false,
+            PacketKind::ReplicaFetch | PacketKind::Report => self.late > 0 && rng.below(1_000) < self.late,
+            PacketKind::Marker | PacketKind::Registration | PacketKind::IsrChange | PacketKind::Change => {
+                self.late > 0 && rng.below(100) < self.late
+            }
         }
     }
 }

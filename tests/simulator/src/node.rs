@@ -15,3 +15,4 @@ pub(crate) mod replication;
 pub(crate) mod request_handlers;
 pub(crate) mod request_ids;
 pub(crate) mod roster_exchange;
+pub(crate) mod scrubber_thread;

@@ -13,21 +13,23 @@ use broker::simulated::{PartitionKey, SimulatedStartingNode};
 use controller::CurrentTime;
 use host::{Clock, Disk, Rng, SimClock};
 use metadata::Image;
-use record::Uuid;
+use record::{Offset, Uuid};
 
 use crate::client::Client;
 use crate::invariants::committed_records::{CommittedRecords, describe};
 use crate::invariants::metadata_history::MetadataHistory;
+use crate::invariants::process_order::ProcessOrder;
 use crate::invariants::replaced_leaders::ReplacedLeaders;
 use crate::invariants::unclean_stops::{RecordLoss, UncleanStops};
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, KeyedRecord, MachineId, Outbox, Packet, RecordContent, Response};
+use crate::network::packet::{CLIENT, MachineId, Outbox, Packet, PacketKind, RecordContent, Request, Response};
 use crate::network::{Network, PacketFilters, refusal};
 use crate::node::cluster_discovery::ClusterDiscovery;
 use crate::node::machine::{Machine, socket_address};
 use crate::node::preformed_cluster::{NODES, PreformedCluster};
 use crate::node::process::Process;
 use crate::node::process_exit::ProcessExit;
+use crate::node::scrubber_thread::ReachableBrokers;
 use crate::report::SimulationReport;
 use crate::topic_settings::is_compacted;
 
@@ -96,6 +98,7 @@ pub(crate) struct World {
     pub(crate) committed: CommittedRecords,
     pub(crate) stops: UncleanStops,
     pub(crate) replaced: ReplacedLeaders,
+    pub(crate) processes: ProcessOrder,
     /// The newest metadata whose partitions were checked.
     pub(crate) checked: Option<Arc<Image>>,
     /// The last notable events, in words.
@@ -110,6 +113,8 @@ pub(crate) struct World {
     pub(crate) has_requests: bool,
     /// `true` if only the balancer moves replicas. The client then creates and deletes no topics.
     pub(crate) balances: bool,
+    /// `true` if the client sends only the requests of a script.
+    pub(crate) is_scripted: bool,
 }
 
 impl World {
@@ -131,6 +136,7 @@ impl World {
             committed: CommittedRecords::default(),
             stops: UncleanStops::default(),
             replaced: ReplacedLeaders::default(),
+            processes: ProcessOrder::default(),
             checked: None,
             recent_events: VecDeque::new(),
             has_faults: false,
@@ -138,6 +144,7 @@ impl World {
             has_lost_metadata: false,
             has_requests: true,
             balances: false,
+            is_scripted: false,
         };
         world.after(Duration::from_secs(1), Event::Ask);
         world.after(Duration::from_secs(1), Event::Write);
@@ -159,6 +166,7 @@ impl World {
     pub(crate) fn begin_faults(&mut self, delay: Duration) {
         self.has_faults = true;
         self.fault_periods += 1;
+        self.filters.late = [5, 20, 50][self.rng.below(3) as usize];
         self.after(delay, Event::Strike(self.fault_periods));
     }
 
@@ -232,7 +240,7 @@ impl World {
                     if let Response::Produce(Some(_)) = response {
                         self.replaced.check_acknowledged(id)?;
                     }
-                    self.client.receive(id, &response, &self.committed)?;
+                    self.client.receive(id, response, &self.committed, (&self.rng, self.now))?;
                 }
             }
             Event::Arrive { from, to, packet } => match self.frozen_for(to) {
@@ -247,12 +255,14 @@ impl World {
                     Some(pause) => self.after(pause, Event::Turn { node, boot }),
                     None => {
                         self.let_work(node, None)?;
+                        self.let_scrub(node);
                         self.after(TURN, Event::Turn { node, boot });
                     }
                 }
             }
             Event::Turn { .. } => {}
             Event::Start(node) => self.start(node)?,
+            Event::Ask | Event::Write if self.is_scripted => {}
             Event::Ask => {
                 self.ask();
                 let pause = Duration::from_millis(20 + self.rng.below(300));
@@ -300,7 +310,7 @@ impl World {
     pub(crate) fn write_to(&mut self, image: &Image, topic: &str, key: PartitionKey) {
         let value = self.rng.next_u64();
         let content = match is_compacted(topic) {
-            true => RecordContent::Keyed(KeyedRecord::Value { key: 0, value: Some(value), transaction: None }),
+            true => RecordContent::Keyed { key: 0, value: Some(value), transaction: None },
             false => RecordContent::Plain(value),
         };
         let request = self.client.write_to(image, key, content);
@@ -341,6 +351,25 @@ impl World {
         worked.or_else(|exit| self.end(node, exit))
     }
 
+    /// Lets the scrubber of a process work, if that is due.
+    fn let_scrub(&mut self, node: MachineId) {
+        let now = self.now;
+        if !self.machine(node).scrubber().is_some_and(|scrubber| scrubber.is_due(now)) {
+            return;
+        }
+
+        let mut reachable = ReachableBrokers::new();
+        for (other, machine) in self.machines.iter().filter(|(_, machine)| !machine.is_copy) {
+            let is_cut = self.network.cut.contains(&(node, *other)) || self.network.cut.contains(&(*other, node));
+            if let Some(process) = machine.process.as_ref().filter(|_| !is_cut && machine.frozen_until <= now) {
+                reachable.insert(process.broker.id(), process.broker.logs.replicas.listener());
+            }
+        }
+        if self.machine(node).scrubber().is_some_and(|scrubber| scrubber.search(reachable, now) > 0) {
+            self.note(&format!("node {node} repairs segments"));
+        }
+    }
+
     /// Lets a process that has no cluster yet take a message and do what is due.
     fn let_search(&mut self, node: MachineId, message: Option<(MachineId, Packet)>) -> Result<(), Violation> {
         let (now, mut out) = (self.now_of(node), Outbox::new());
@@ -370,6 +399,7 @@ impl World {
     fn run(&mut self, node: MachineId, process: Process) {
         let id = process.broker.id();
         self.note(&format!("node {node} starts as broker {id}"));
+        self.processes.started(process.broker.incarnation(), node, self.machines[&node].boot);
         let machine = self.machine(node);
         (machine.process, machine.id) = (Some(process), Some(id));
     }
@@ -396,11 +426,18 @@ impl World {
 
     pub(crate) fn send(&mut self, from: MachineId, out: Outbox) {
         for (to, packet) in out {
-            let packet = self.filters.rewrite(from, packet);
+            let packet = self.with_seen_offset(from, to, self.filters.rewrite(from, packet));
             let mut delays = Vec::new();
             if to == CLIENT || self.machines.contains_key(&to) {
                 delays = self.network.delays(&self.rng, from, to, &packet);
                 self.filters.apply(&self.rng, (from, to), &packet, &mut delays);
+            }
+            if let Packet::Request(_, request) = &packet
+                && from != to
+                && let Some(delay) = self.filters.keep_late(&self.rng, &packet, &mut delays)
+            {
+                // The sender has closed the connection. Request 0 matches no response.
+                self.after(delay, Event::Arrive { from, to, packet: Box::new(Packet::Request(0, request.clone())) });
             }
             let sender = self.machines.get_mut(&from).and_then(|machine| machine.process.as_mut());
             if let (Packet::Quorum(message), Some(process)) = (&packet, sender) {
@@ -413,6 +450,31 @@ impl World {
             }
             self.after(last, Event::Arrive { from, to, packet: Box::new(packet) });
         }
+    }
+
+    /// Adds the end of the receiver's metadata log to a request that names it (ADR 57). The sender's question for that
+    /// offset takes no time, so that the controller refuses as few requests as possible. The client's requests count as
+    /// forwarded by a broker.
+    fn with_seen_offset(&self, from: MachineId, to: MachineId, packet: Packet) -> Packet {
+        let names_offset = from != to && matches!(packet.kind(), Some(PacketKind::Registration | PacketKind::Change));
+        match packet {
+            Packet::Request(id, Request::Controller(request)) if names_offset => {
+                let process = self.machines.get(&to).and_then(|machine| machine.process.as_ref());
+                let controller = process.and_then(|process| process.controller.as_ref());
+                let seen = controller.map_or(Offset(0), |controller| controller.quorum().image().end().offset);
+                Packet::Request(id, Request::ControllerAfter(seen, request))
+            }
+            packet => packet,
+        }
+    }
+
+    /// Lets the messages arrive that are held back, and returns them.
+    pub(crate) fn deliver_held(&mut self) -> Vec<(MachineId, MachineId, Packet)> {
+        let held = std::mem::take(&mut self.filters.held);
+        for (from, to, packet) in held.clone() {
+            self.after(Duration::ZERO, Event::Arrive { from, to, packet: Box::new(packet) });
+        }
+        held
     }
 
     /// Starts a process, unless the machine has one or must stay without one.

@@ -21,9 +21,7 @@ use testkit::slice_or_full;
 type Outcome = Result<SimulationReport, Violation>;
 
 fn main() -> std::process::ExitCode {
-    if let Ok(filter) = std::env::var("OTTLA_SIMULATOR_LOG") {
-        tracing_subscriber::fmt().with_env_filter(filter).without_time().with_target(false).with_ansi(false).init();
-    }
+    ottla_simulator::log_as_asked();
     testkit::main()
 }
 
@@ -231,6 +229,7 @@ const BUGS: &[(Bug, Operation)] = &[
     (Bug::CommitsWakeNobody, Operation::Storm),
     (Bug::FollowersTruncateToTheHighWatermark, Operation::Faults),
     (Bug::TooFewReplicasCommit, Operation::SilenceFollowers),
+    (Bug::MissingSegmentsCountAsDeleted, Operation::RemoveFiles),
 ];
 
 #[test(long, needs_optimized)]
@@ -239,6 +238,14 @@ fn every_planted_bug_is_found() {
         let simulation = |seed| operate(seed, Some(operation));
         find((bug, operation), 1, |seed| with(bug, || simulation(seed)), simulation);
     });
+}
+
+/// Only random faults strike. No operation aims at these bugs.
+#[test(long, needs_optimized)]
+fn late_requests_are_found_unaided() {
+    let bugs = [Bug::RefusedIsrChangesAreForgotten, Bug::LateMarkersCount, Bug::LateRegistrationsCount];
+    let simulation = |seed| operate(seed, Some(Operation::Faults));
+    for_each(&bugs, |&bug| find(bug, 1, |seed| with(bug, || simulation(seed)), simulation));
 }
 
 /// Searches from the seed `first` on for one with which `broken` ends in a violation, and checks that `whole` has none

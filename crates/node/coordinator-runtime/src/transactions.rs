@@ -38,6 +38,7 @@ use crate::shards::{HostedShard, HostedShards};
 use completion_queue::TxnCompletionQueue;
 use inherited::InheritedTransactions;
 pub use markers::{WrittenTxnMarker, mark};
+pub use remote_markers::{RemoteMarkers, marked_in};
 pub use thread::{CoordinatorDependencies, TransactionCoordinatorThreads};
 pub use verification::{PartitionToVerify, TransactionVerification};
 

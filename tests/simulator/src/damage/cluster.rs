@@ -1,10 +1,10 @@
 //! The three nodes of the partition: their work, their faults and their elections.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{Partition, ScrubProgress, Scrubber, SimulatedListener};
+use broker::simulated::Partition;
 use config::TopicConfig;
 use host::sim::PowerLossOutcome;
 use host::{Clock, Disk, Rng, SimClock, SimDisk};
@@ -16,6 +16,7 @@ use super::history::History;
 use super::{disk_faults, producers};
 use crate::client::any;
 use crate::invariants::violation::Violation;
+use crate::node::scrubber_thread::ScrubberThread;
 use crate::one_partition::broker::{Broker, log_path};
 use crate::one_partition::controller::Controller;
 use crate::report::SimulationReport;
@@ -44,8 +45,6 @@ pub(super) struct Cluster {
     ticks: u64,
     scrub_interval: Duration,
     nodes: BTreeMap<BrokerId, Node>,
-    /// The brokers that the scrubbers reach.
-    listeners: Arc<Mutex<BTreeMap<BrokerId, SimulatedListener>>>,
     events: Vec<String>,
 }
 
@@ -58,10 +57,7 @@ struct Node {
 
 struct Process {
     broker: Broker,
-    scrubber: Scrubber,
-    progress: ScrubProgress,
-    /// The time of the scrubber's next search on the monotonic clock.
-    next_search: Duration,
+    scrubber: ScrubberThread,
 }
 
 impl Cluster {
@@ -79,7 +75,6 @@ impl Cluster {
             ticks: 0,
             scrub_interval,
             nodes: NODES.map(|id| (id, Node { disk: SimDisk::new(), process: None, returns_at: 0 })).into(),
-            listeners: Arc::default(),
             events: Vec::new(),
         }
     }
@@ -131,14 +126,8 @@ impl Cluster {
         self.controller.register(id);
         let clock = Clock::sim(self.clock.clone());
         let broker = Broker::start(id, &node.disk, clock, &self.controller, None).map_err(Violation::unexpected)?;
-        let listeners = Arc::downgrade(&self.listeners);
-        let exchange = move |to, frame: &[u8]| {
-            let listener = listeners.upgrade()?.lock().expect("there is one thread").get(&to)?.clone();
-            Some(listener.connect(frame).work().expect("the request is valid"))
-        };
-        let scrubber = broker.replicas.scrubber(self.scrub_interval, Arc::new(exchange));
-        self.listeners.lock().expect("there is one thread").insert(id, broker.replicas.listener());
-        node.process = Some(Process { broker, progress: scrubber.begin(), scrubber, next_search: Duration::ZERO });
+        let scrubber = ScrubberThread::new(&broker.replicas, self.scrub_interval);
+        node.process = Some(Process { broker, scrubber });
         self.note(id, "node starts", "");
         Ok(())
     }
@@ -200,17 +189,13 @@ impl Cluster {
 
     /// Lets the scrubber of `id` work if it is due. Now and then the node dies in the middle of a repair.
     fn scrub(&mut self, id: BrokerId) {
-        let (now, node) = (self.clock.monotonic(), self.nodes.get_mut(&id).expect("the node exists"));
-        let Some(Process { scrubber, progress, next_search, .. }) = &mut node.process else { return };
-        let is_woken = scrubber.wake.wait(Duration::ZERO);
-        if !is_woken && now < *next_search {
-            return;
-        }
-        let repaired = || scrubber.metrics.repaired_segments.load(std::sync::atomic::Ordering::Relaxed);
-        let (repaired_before, operations_before) = (repaired(), node.disk.op_count());
-        scrubber.search(progress, is_woken);
-        *next_search = now + scrubber.pause(progress);
-        if repaired() > repaired_before {
+        let now = self.clock.monotonic();
+        let running = NODES.iter().filter_map(|id| Some((*id, self.broker(*id)?.replicas.listener()))).collect();
+        let node = self.nodes.get_mut(&id).expect("the node exists");
+        let Some(Process { scrubber, .. }) = &mut node.process else { return };
+
+        let operations_before = node.disk.op_count();
+        if scrubber.is_due(now) && scrubber.search(running, now) > 0 {
             let done = operations_before + self.rng.below((node.disk.op_count() - operations_before) as u64) as usize;
             self.note(id, "segment repaired", "");
             if self.rng.below(3) == 0 && self.may_lose_node() {
@@ -264,7 +249,6 @@ impl Cluster {
         };
         self.note(id, &format!("{name}{when}"), "");
         self.nodes.insert(id, Node { disk, process: None, returns_at: self.ticks + self.rng.below(12) });
-        self.listeners.lock().expect("there is one thread").remove(&id);
         self.controller.fence(id);
     }
 

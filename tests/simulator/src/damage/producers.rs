@@ -40,7 +40,7 @@ fn end(leader: &Broker, id: ProducerId, start: Offset) -> Option<(Offset, Vec<Ke
 fn write_batch(leader: &Broker, producer: Option<(ProducerId, i32)>, rng: &Rng) -> Option<(Offset, Vec<KeyedRecord>)> {
     let (mut batch, mut records) = (BatchBuilder::new(Compression::None), Vec::new());
     if let Some((id, sequence)) = producer {
-        confirm_transaction(leader.led()?, id, leader.now());
+        confirm_transaction(leader.led()?, id, sequence, leader.now());
         batch.producer(id, ProducerEpoch(0), sequence).transactional(true);
     }
     for _ in 0..=rng.below(3) {

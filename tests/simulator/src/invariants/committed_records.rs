@@ -6,7 +6,7 @@ use std::sync::Arc;
 use broker::simulated::{Partition as Replica, PartitionKey};
 use metadata::topic_copy::LogCut;
 use metadata::{Image, Partition, Topic};
-use record::{BrokerId, LeaderEpoch, Offset};
+use record::{BrokerId, LeaderEpoch, Offset, ProducerId, TransactionResult};
 use storage::ReadOptions;
 
 use super::compacted_records::{ConsumedRecords, RecordHistory};
@@ -24,6 +24,8 @@ pub(crate) struct CommittedRecords {
     /// The partitions that were given up once. A restored disk may bring their lost records back until it has met the
     /// leader.
     adopted: BTreeSet<PartitionKey>,
+    /// The replicas that have lost files. Until the cluster has healed, only their new records are compared.
+    pub(crate) lost_files: BTreeSet<(BrokerId, PartitionKey)>,
 }
 
 /// The committed batches of a partition.
@@ -61,9 +63,10 @@ impl CommittedRecords {
                 // Consumers are checked on this follower when the cluster has settled.
                 continue;
             }
-            if leads_in.is_none() && is_compacted(&watched.topic) {
-                // A follower that has missed a compaction copies its log again. Only replicas that nobody relies on may
-                // do so.
+            let has_lost_files = self.lost_files.contains(&(node, *key));
+            if leads_in.is_none() && (is_compacted(&watched.topic) || has_lost_files) {
+                // A follower that has missed a compaction, or is damaged, copies its log again. Only replicas that
+                // nobody relies on may do so.
                 watched.compared = watched.compared.min(high_watermark);
             }
             let batches = self.partitions.entry(*key).or_insert_with(|| CommittedBatches::of(&watched.topic));
@@ -72,7 +75,8 @@ impl CommittedRecords {
                 // A follower removes the damage as soon as there is a leader from which it can copy the records again.
                 continue;
             }
-            let checked = check_replica(batches, watched, high_watermark, leads_in);
+            let from = if has_lost_files { batches.end } else { watched.compared };
+            let checked = check_replica(batches, watched, from, high_watermark, leads_in);
             checked.map_err(|text| {
                 let role = if leads_in.is_some() { "leader" } else { "follower" };
                 Violation(format!("node {node}, {role} of {}-{}: {text}", watched.topic, key.1))
@@ -117,7 +121,13 @@ impl CommittedRecords {
             return Err(format!("the high watermark is {end}, not {}", batches.end));
         }
         match &batches.history {
-            Some(history) => ConsumedRecords::of(replica)?.difference(&history.consumed(end)).map_or(Ok(()), Err),
+            Some(history) => {
+                let Some(difference) = ConsumedRecords::of(replica)?.difference(&history.consumed(end)) else {
+                    return Ok(());
+                };
+                tracing::info!("the committed records are {history:?}");
+                Err(difference)
+            }
             None => batches.compare(replica, Offset(0), end),
         }
     }
@@ -130,6 +140,22 @@ impl CommittedRecords {
             }
             None => Ok(()),
         }
+    }
+
+    /// Checks that one marker with `result` has ended the transaction of `producer` whose records have these `offsets`.
+    pub(crate) fn check_transaction(
+        &self,
+        key: &PartitionKey,
+        producer: ProducerId,
+        offsets: &[Offset],
+        result: TransactionResult,
+    ) -> Result<(), Violation> {
+        let Some(history) = self.promised(key).and_then(|batches| batches.history.as_ref()) else { return Ok(()) };
+        let marker = history.marker_after(producer, offsets[0]);
+        if marker.is_some_and(|(offset, found)| found == result && offsets.iter().all(|record| *record < offset)) {
+            return Ok(());
+        }
+        Err(Violation(format!("the transaction at {offsets:?} must end with {result:?}, but its marker is {marker:?}")))
     }
 
     /// Checks that a consumer of a partition without compaction has `fetched` only committed batches.
@@ -155,9 +181,11 @@ impl CommittedRecords {
     }
 }
 
+/// Checks a replica whose state has changed, and compares its records `from` an offset on.
 fn check_replica(
     batches: &mut CommittedBatches,
     of: &WatchedReplica,
+    from: Offset,
     high_watermark: Offset,
     leads_in: Option<LeaderEpoch>,
 ) -> Result<(), String> {
@@ -174,9 +202,9 @@ fn check_replica(
         if end < batches.end {
             return Err(format!("the new leader ends at {end} and lacks committed records up to {}", batches.end));
         }
-        batches.compare(&of.partition, of.compared, batches.end)?;
+        batches.compare(&of.partition, from, batches.end)?;
     }
-    batches.compare(&of.partition, of.compared, high_watermark)?;
+    batches.compare(&of.partition, from, high_watermark)?;
     if let Some(epoch) = leads_in.filter(|_| high_watermark > batches.end) {
         (batches.end, batches.epoch) = (high_watermark, epoch);
     }

@@ -49,9 +49,17 @@ impl RecordHistory {
         })
     }
 
+    /// Returns the offset and the result of the first marker of `producer` after `offset`.
+    pub(crate) fn marker_after(&self, producer: ProducerId, offset: Offset) -> Option<(Offset, TransactionResult)> {
+        self.0.range(offset..).find_map(|(offset, record)| match *record {
+            KeyedRecord::Marker(id, result) if id == producer => Some((*offset, result)),
+            _ => None,
+        })
+    }
+
     /// Returns what a consumer must get from a replica whose high watermark is `end`.
     pub(crate) fn consumed(&self, end: Offset) -> ConsumedRecords {
-        // Each producer has a single transaction.
+        // From the end, so that the next marker of each producer is known.
         let (mut results, mut last_stable, mut counted) = (BTreeMap::new(), end, Vec::new());
         for (offset, record) in self.0.range(..end).rev() {
             match *record {
@@ -78,13 +86,12 @@ impl ConsumedRecords {
     /// calls aborted.
     pub(crate) fn of(replica: &Replica) -> Result<ConsumedRecords, String> {
         let last_stable = replica.last_stable().offset;
-        let (mut consumed, mut aborted) =
-            (ConsumedRecords { last_stable, ..ConsumedRecords::default() }, BTreeSet::new());
-        read(replica, replica.log_start_offset(), last_stable, |batch, listed| {
-            aborted.extend(listed.iter().copied());
-            for (_, record) in records(batch) {
-                if let KeyedRecord::Value { key, value, transaction } = record
-                    && !transaction.is_some_and(|producer| aborted.contains(&producer))
+        let mut consumed = ConsumedRecords { last_stable, ..ConsumedRecords::default() };
+        read(replica, replica.log_start_offset(), last_stable, |batch, is_aborted| {
+            for (offset, record) in records(batch) {
+                tracing::debug!(%offset, ?record, is_aborted, "a consumer reads a record");
+                if let KeyedRecord::Value { key, value, .. } = record
+                    && !is_aborted
                 {
                     consumed.apply(key, value);
                 }
@@ -92,6 +99,11 @@ impl ConsumedRecords {
             Ok(())
         })?;
         Ok(consumed)
+    }
+
+    /// Returns the keys that have a value, in ascending order.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = u8> {
+        self.values.keys().copied()
     }
 
     fn apply(&mut self, key: u8, value: Option<u64>) {
@@ -113,27 +125,34 @@ impl ConsumedRecords {
     }
 }
 
-/// Calls `take` with each batch between two offsets of a replica, and with the producers that the response to a fetch
-/// would list as aborted.
+/// Calls `take` with each batch between two offsets of a replica, and with whether a consumer takes it for aborted.
 fn read(
     replica: &Replica,
     from: Offset,
     to: Offset,
-    mut take: impl FnMut(&Batch<'_>, &[ProducerId]) -> Result<(), String>,
+    mut take: impl FnMut(&Batch<'_>, bool) -> Result<(), String>,
 ) -> Result<(), String> {
     let (reader, mut next) = (replica.reader(), from);
     let text = |error: storage::ReadError| error.to_string();
     while next < to {
         let read = reader.read_committed(next, ReadOptions::up_to(reader.end())).map_err(text)?;
-        let Some((slice, aborted)) = read else { break };
-        let aborted: Vec<ProducerId> = aborted.iter().map(|transaction| transaction.producer_id).collect();
+        let Some((slice, mut listed)) = read else { break };
+        // A consumer learns only where each aborted transaction begins, and finds its end by the marker.
+        let mut aborting = BTreeSet::new();
         let mut bytes = Vec::new();
         slice.read_into(&mut bytes).map_err(|error| error.to_string())?;
         for batch in record::batches(&bytes).flatten() {
             if batch.header().base_offset >= to {
                 return Ok(());
             }
-            take(&batch, &aborted)?;
+            let header = batch.header();
+            let begun = listed.extract_if(.., |transaction| transaction.first_offset <= header.last_offset());
+            aborting.extend(begun.map(|transaction| transaction.producer_id));
+            if TransactionMarker::read(&batch).is_some_and(|marker| marker.result == TransactionResult::Abort) {
+                aborting.remove(&header.producer_id);
+            }
+
+            take(&batch, header.attributes.is_transactional() && aborting.contains(&header.producer_id))?;
             next = batch.header().next_offset();
         }
     }

@@ -47,21 +47,42 @@ impl Packet {
         matches!(self, Packet::Request(_, Request::Probe) | Packet::Response(_, Response::Probe(true)))
     }
 
-    /// Returns whether the message asks a controller to register a broker.
-    pub(crate) fn is_registration(&self) -> bool {
-        matches!(
-            self,
-            Packet::Request(_, Request::Controller(controller::Request::Change(MetadataOp::RegisterBroker(_))))
-        )
+    /// Returns the kind of the message; `None` for those that no filter treats on their own.
+    pub(crate) fn kind(&self) -> Option<PacketKind> {
+        match self {
+            Packet::Request(_, Request::Replicate(_)) => Some(PacketKind::ReplicaFetch),
+            Packet::Response(_, Response::Replicate(_)) => Some(PacketKind::ReplicaFetchResponse),
+            Packet::Request(_, Request::Marker(_)) => Some(PacketKind::Marker),
+            Packet::Request(_, Request::Controller(request) | Request::ControllerAfter(_, request)) => {
+                Some(match request {
+                    controller::Request::Change(MetadataOp::RegisterBroker(_)) => PacketKind::Registration,
+                    controller::Request::Change(MetadataOp::AlterPartitions(_)) => PacketKind::IsrChange,
+                    controller::Request::Change(MetadataOp::RecoverPartitions(_))
+                    | controller::Request::Heartbeat(_)
+                    | controller::Request::Sizes(_) => PacketKind::Report,
+                    _ => PacketKind::Change,
+                })
+            }
+            _ => None,
+        }
     }
+}
 
-    /// Returns whether the message asks a controller to change ISRs.
-    pub(crate) fn is_alteration(&self) -> bool {
-        matches!(
-            self,
-            Packet::Request(_, Request::Controller(controller::Request::Change(MetadataOp::AlterPartitions(_))))
-        )
-    }
+/// A kind of messages between nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum PacketKind {
+    /// The fetch of a follower.
+    ReplicaFetch,
+    ReplicaFetchResponse,
+    /// A request of a transaction coordinator.
+    Marker,
+    Registration,
+    /// An AlterPartition request.
+    IsrChange,
+    /// A heartbeat, or another report that a broker repeats all the time.
+    Report,
+    /// Any other request to the controller.
+    Change,
 }
 
 /// A request to a node.
@@ -69,10 +90,12 @@ impl Packet {
 pub(crate) enum Request {
     Fetch(NextMetadataFetch),
     Controller(controller::Request),
+    /// A request whose sender has seen the controller's log end at this offset (ADR 57).
+    ControllerAfter(Offset, controller::Request),
     /// Produce requests that arrive together, one for each record. They have successive numbers.
     Produce(Vec<NewRecord>),
-    /// The end of a producer's transaction in a partition.
-    Marker(PartitionKey, ProducerId, TransactionResult),
+    /// The frame of a request with which a coordinator ends a transaction.
+    Marker(Vec<u8>),
     /// A fetch of a consumer.
     Consume(FetchRequest<'static>),
     /// A fetch of a follower.
@@ -104,10 +127,18 @@ pub(crate) struct NewRecord {
 pub(crate) enum RecordContent {
     /// A value without a key.
     Plain(u64),
-    Keyed(KeyedRecord),
+    /// The new value of a key, or its tombstone.
+    Keyed { key: u8, value: Option<u64>, transaction: Option<TransactionalWrite> },
 }
 
-/// A record of a compacted topic.
+/// The producer of a record in a transaction, with the record's sequence number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct TransactionalWrite {
+    pub(crate) producer: ProducerId,
+    pub(crate) sequence: i32,
+}
+
+/// A record in the log of a compacted topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum KeyedRecord {
     /// The new value of a key, or its tombstone. `transaction` is the producer whose transaction has the record.
@@ -121,8 +152,10 @@ pub(crate) enum KeyedRecord {
 pub(crate) enum Response {
     Fetch(MetadataFetchResponse),
     Controller(Result<controller::ControllerResponse, RequestError>),
-    /// The offset of the acknowledged record or marker; `None` if the node refuses it.
+    /// The offset of the acknowledged record; `None` if the node refuses it.
     Produce(Option<Offset>),
+    /// The frame of the response to a transaction coordinator.
+    Marker(Vec<u8>),
     /// The batches that a consumer gets.
     Consume(Vec<u8>),
     /// The response of a leader to a follower.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{FollowerFetchResponse, QUICK_LEASE};
+use broker::simulated::{FollowerFetchResponse, QUICK_LEASE, frames};
 use controller::{ControllerResponse, Heartbeat, LogSize, RequestError, SizeReport};
 use metadata::balance::{DiskSpace, marks};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
@@ -90,6 +90,11 @@ impl SimBroker {
 
     pub(crate) fn id(&self) -> BrokerId {
         self.registration.id
+    }
+
+    /// Returns the id of this process in its registration.
+    pub(crate) fn incarnation(&self) -> Uuid {
+        self.registration.incarnation
     }
 
     /// Takes the newest cluster metadata.
@@ -219,20 +224,20 @@ impl SimBroker {
     ) -> Result<(), ProcessExit> {
         self.logs.replicas.peers().set_session_end(self.lifecycle.fenced_from());
         self.handlers.work(&self.logs, out)?;
-        self.replication.respond(self.logs.now(), out);
         self.replication.work(&mut self.logs, active, request_ids, out)
     }
 
     /// Takes a request of a producer, a transaction coordinator, a consumer or a follower.
-    pub(crate) fn serve(&mut self, call: (MachineId, u64), request: Request, out: &mut Outbox) {
+    pub(crate) fn serve(&mut self, call: (MachineId, u64), request: Request) {
         match request {
             Request::Produce(records) => self.handlers.produce(&self.logs, call, &records),
-            Request::Consume(fetch) => self.handlers.fetch(&self.logs, call, RequestKind::Consume, &fetch),
-            Request::Replicate(fetch) => self.handlers.fetch(&self.logs, call, RequestKind::Replicate, &fetch),
-            Request::Marker(key, producer, result) => {
-                let appended = self.logs.append_marker(key, producer, result);
-                self.replication.await_marker(appended, call, self.logs.now(), out);
+            Request::Consume(fetch) => {
+                self.handlers.request(&self.logs, call, RequestKind::Consume, &frames::fetch(&fetch))
             }
+            Request::Replicate(fetch) => {
+                self.handlers.request(&self.logs, call, RequestKind::Replicate, &frames::fetch(&fetch))
+            }
+            Request::Marker(frame) => self.handlers.request(&self.logs, call, RequestKind::Marker, &frame),
             other => unreachable!("{other:?} is no request about records"),
         }
     }
@@ -242,17 +247,24 @@ impl SimBroker {
         self.replication.fetched(&mut self.logs, id, answer);
     }
 
-    /// Returns the report of the replicas for which the metadata name a directory that the broker no longer has
-    /// (KIP-858).
+    /// Returns the report of the replicas for which the metadata name the wrong directory (KIP-858). That of a
+    /// replica which has withdrawn counts as lost.
     fn directory_report(&self) -> Option<controller::Request> {
-        let (broker, directory) = (self.id(), self.registration.log_dirs[0]);
+        let broker = self.id();
         let mut assignments = Vec::new();
         for topic in self.image.topics().iter() {
-            let is_elsewhere = |known| {
-                ![directory, reserved_directory_ids::UNASSIGNED, reserved_directory_ids::MIGRATING].contains(&known)
-            };
-            let moved = topic.partitions().filter(|(_, of)| of.directory(broker).is_some_and(is_elsewhere));
-            assignments.extend(moved.map(|(index, _)| DirAssignment { topic_id: topic.id, index, directory }));
+            for (index, partition) in topic.partitions() {
+                let Some(known) = partition.directory(broker) else { continue };
+                let replica = self.logs.replicas.partition((topic.id, index));
+                let is_withdrawn = replica.is_some_and(|replica| replica.follower_status().is_withdrawn());
+                let directory = if is_withdrawn { reserved_directory_ids::LOST } else { self.registration.log_dirs[0] };
+
+                let is_unchosen =
+                    matches!(known, reserved_directory_ids::UNASSIGNED | reserved_directory_ids::MIGRATING);
+                if known != directory && (is_withdrawn || !is_unchosen) {
+                    assignments.push(DirAssignment { topic_id: topic.id, index, directory });
+                }
+            }
         }
         let broker_epoch = self.lifecycle.epoch().filter(|_| !assignments.is_empty())?;
         let report = AssignReplicasToDirs { broker, broker_epoch, assignments };
@@ -302,7 +314,7 @@ const BROKER_ID_NOT_REGISTERED: i16 = 102;
 /// Returns Kafka's error code for a refused request, as the node sends it.
 fn error_code(refused: &RequestError) -> i16 {
     match refused {
-        RequestError::NotController => NOT_CONTROLLER,
+        RequestError::NotController | RequestError::Late => NOT_CONTROLLER,
         RequestError::Refusal(_) if protocol_rules::is_broken(ProtocolRule::ForgottenBrokersRegisterAgain) => {
             NOT_CONTROLLER
         }

@@ -7,6 +7,7 @@ use controller::{Controller, ControllerEffects, ControllerRequestId, CurrentTime
 use host::Rng;
 use metadata::MetadataOp;
 use quorum::RaftMessage;
+use record::Offset;
 
 use super::process_exit::ProcessExit;
 use crate::network::packet::{MachineId, Outbox, Packet, Response};
@@ -28,15 +29,25 @@ pub(crate) struct ControllerThread {
 }
 
 impl ControllerThread {
-    /// Passes a request to the controller. `call` is the sender with its number of the request.
-    pub(crate) fn request(&mut self, controller: &mut Controller, call: (MachineId, u64), request: Request) {
+    /// Passes a request to the controller. `call` is the sender with its number of the request. `seen` is the
+    /// end of the metadata log that the request names.
+    pub(crate) fn request(
+        &mut self,
+        controller: &mut Controller,
+        call: (MachineId, u64),
+        seen: Option<Offset>,
+        request: Request,
+    ) {
         self.tickets += 1;
         let ticket = ControllerRequestId(self.tickets);
         if matches!(&request, Request::Change(MetadataOp::CreateTopics(wanted)) if wanted.validate_only) {
             self.costly.insert(ticket);
         }
         self.asked.insert(ticket, call);
-        controller.request(ticket, request);
+        match seen {
+            Some(seen) => controller.request_after(seen, ticket, request),
+            None => controller.request(ticket, request),
+        }
     }
 
     /// Returns the number of waiting requests that take time.

@@ -5,21 +5,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{
-    PartitionKey, SimulatedBrokerOptions, SimulatedReplicas, UnacknowledgedMarker, confirm_transaction, frames,
-};
+use broker::simulated::{PartitionKey, SimulatedBrokerOptions, SimulatedReplicas, confirm_transaction, frames};
 use host::{Clock, Disk, SimClock};
 use metadata::Image;
 use record::{
-    BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, ProducerId,
-    Timestamp, TransactionMarker, TransactionResult, Uuid,
+    BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, Timestamp, Uuid,
 };
-use storage::{LogDir, ReadOptions, TransactionEnd};
+use storage::{LogDir, ReadOptions};
 
 use super::process_exit::ProcessExit;
+use super::scrubber_thread::ScrubberThread;
 use crate::invariants::metadata_history::MetadataHistory;
 use crate::invariants::watched_replica::WatchedReplica;
-use crate::network::packet::{KeyedRecord, NewRecord, RecordContent};
+use crate::network::packet::{NewRecord, RecordContent, TransactionalWrite};
 use crate::protocol_rules::{self, ProtocolRule};
 use crate::topic_settings::{MAX_LAG, topic_defaults};
 
@@ -28,6 +26,8 @@ pub(crate) struct HostedLogs {
     pub(crate) id: BrokerId,
     dir: Arc<LogDir>,
     pub(crate) replicas: SimulatedReplicas,
+    /// `None` until the logs are open.
+    pub(crate) scrubber: Option<ScrubberThread>,
     clock: SimClock,
     now: Duration,
     /// The open partitions.
@@ -52,7 +52,16 @@ impl HostedLogs {
             topic_defaults: topic_defaults(),
             store: None,
         });
-        Ok(HostedLogs { id, dir, replicas, clock, now, open: BTreeSet::new(), watched: BTreeMap::new() })
+        Ok(HostedLogs {
+            id,
+            dir,
+            replicas,
+            scrubber: None,
+            clock,
+            now,
+            open: BTreeSet::new(),
+            watched: BTreeMap::new(),
+        })
     }
 
     /// Moves the clock of the replicas to `now`.
@@ -87,6 +96,9 @@ impl HostedLogs {
         self.replicas.apply(image, incarnation);
         self.check()?;
         self.watch();
+        if self.replicas.is_open() && !was_open {
+            self.scrubber = Some(ScrubberThread::new(&self.replicas, SCRUB_INTERVAL));
+        }
 
         let after = if was_open { self.open.clone() } else { self.logs_on_disk()? };
         for (topic, index) in before.difference(&after) {
@@ -134,36 +146,18 @@ impl HostedLogs {
         let (mut batch, now) = (BatchBuilder::new(Compression::None), self.timestamp());
         match record.content {
             RecordContent::Plain(value) => batch.append(now, None, Some(&value.to_be_bytes()), &[]),
-            RecordContent::Keyed(KeyedRecord::Value { key, value, transaction }) => {
-                if let Some(producer) = transaction {
-                    let partition = self.replicas.partition(record.partition);
-                    partition.into_iter().for_each(|partition| confirm_transaction(partition, producer, now));
-                    batch.producer(producer, ProducerEpoch(0), 0).transactional(true);
+            RecordContent::Keyed { key, value, transaction } => {
+                if let Some(TransactionalWrite { producer, sequence }) = transaction {
+                    if let Some(partition) = self.replicas.partition(record.partition) {
+                        confirm_transaction(partition, producer, sequence, now);
+                    }
+                    batch.producer(producer, ProducerEpoch(0), sequence).transactional(true);
                 }
                 batch.append(now, Some(&[key]), value.map(u64::to_be_bytes).as_ref().map(|value| &value[..]), &[])
             }
-            RecordContent::Keyed(KeyedRecord::Marker(..)) => unreachable!("markers have a request of their own"),
         };
         let waits = record.waits_for_all && !protocol_rules::is_broken(ProtocolRule::AcknowledgementsWaitForReplicas);
         frames::produce(record.partition, &batch.build(), if waits { -1 } else { 1 })
-    }
-
-    /// Appends the marker that ends a transaction. Returns `None` if the broker refuses it.
-    pub(crate) fn append_marker(
-        &self,
-        key: PartitionKey,
-        producer_id: ProducerId,
-        result: TransactionResult,
-    ) -> Option<UnacknowledgedMarker> {
-        let end = TransactionEnd {
-            producer_id,
-            producer_epoch: ProducerEpoch(0),
-            marker: TransactionMarker { result, coordinator_epoch: 0 },
-            has_own_epoch: false,
-            base_timestamp: Timestamp::NONE,
-            seen_end: None,
-        };
-        UnacknowledgedMarker::append(self.replicas.partition(key)?, &end, self.timestamp())
     }
 
     fn timestamp(&self) -> Timestamp {
@@ -211,5 +205,7 @@ impl HostedLogs {
     }
 }
 
+/// The time in which the scrubber checks all segments. No simulation lasts long enough to rely on that.
+const SCRUB_INTERVAL: Duration = Duration::from_hours(14 * 24);
 /// The time on the clocks of all replicas when the simulation begins.
 const NOW: Timestamp = Timestamp(1_000_000);

@@ -12,6 +12,7 @@ use record::BrokerId;
 use super::cluster_discovery::ClusterDiscovery;
 use super::preformed_cluster::DATA;
 use super::process::Process;
+use super::scrubber_thread::ScrubberThread;
 use crate::invariants::balancer_moves::EXCLUDED_TOPIC;
 use crate::network::packet::{MachineId, port};
 use crate::topic_settings::MIN_IN_SYNC;
@@ -75,6 +76,11 @@ impl Machine {
             slowness: Duration::ZERO,
             failure: String::new(),
         }
+    }
+
+    /// Returns the scrubber of the process, once that has opened its logs.
+    pub(crate) fn scrubber(&mut self) -> Option<&mut ScrubberThread> {
+        self.process.as_mut()?.broker.logs.scrubber.as_mut()
     }
 
     /// Returns whether a process runs, with a cluster or without one.

@@ -192,8 +192,11 @@ impl Process {
             Packet::Request(id, Request::Fetch(position)) => {
                 self.parked.push(ParkedMetadataFetch { from, id, position, until: now.monotonic + LONG_POLL });
             }
-            Packet::Request(id, Request::Controller(request)) => self.decide(from, id, request, out),
-            Packet::Request(id, request) if request.is_data() => self.broker.serve((from, id), request, out),
+            Packet::Request(id, Request::Controller(request)) => self.decide((from, id), None, request, out),
+            Packet::Request(id, Request::ControllerAfter(seen, request)) => {
+                self.decide((from, id), Some(seen), request, out)
+            }
+            Packet::Request(id, request) if request.is_data() => self.broker.serve((from, id), request),
             Packet::Response(id, Response::Replicate(answer)) => self.broker.fetched(id, &answer),
             Packet::Response(id, Response::Controller(response)) => self.broker.receive(id, &response, now.monotonic),
             Packet::Response(id, Response::Fetch(fetched)) => {
@@ -250,7 +253,13 @@ impl Process {
         }
     }
 
-    fn decide(&mut self, from: MachineId, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
+    fn decide(
+        &mut self,
+        (from, id): (MachineId, u64),
+        seen: Option<Offset>,
+        mut request: ControllerRequest,
+        out: &mut Outbox,
+    ) {
         let Some(controller) = &mut self.controller else { return };
         if let ControllerRequest::Change(MetadataOp::RegisterBroker(broker)) = &mut request
             && broker.id == self.broker.id()
@@ -272,7 +281,7 @@ impl Process {
                 Packet::Response(id, Response::Controller(Ok(ControllerResponse::Change(decision.reply)))),
             ));
         }
-        self.controller_thread.request(controller, (from, id), request);
+        self.controller_thread.request(controller, (from, id), seen, request);
     }
 
     /// Does everything that is due, and collects the messages to send.

@@ -1,9 +1,8 @@
-//! The work of a broker that replicates partitions: fetches from their leaders, changes of ISRs, and markers that wait
-//! until all replicas have them.
+//! The work of a broker that replicates partitions: fetches from their leaders, and changes of ISRs.
 
 use std::time::Duration;
 
-use broker::simulated::{FollowerFetchResponse, UnacknowledgedMarker};
+use broker::simulated::FollowerFetchResponse;
 use controller::{ControllerResponse, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::{MetadataOp, Reply};
@@ -11,12 +10,10 @@ use metadata::{MetadataOp, Reply};
 use super::hosted_logs::HostedLogs;
 use super::process_exit::ProcessExit;
 use super::request_ids::RequestIds;
-use crate::network::packet::{MachineId, Outbox, Packet, Request, Response};
+use crate::network::packet::{MachineId, Outbox, Packet, Request};
 
 /// The time after which a request to the controllers without a response counts as lost.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// The time after which a coordinator no longer waits for its marker.
-const MARKER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time between two checkpoints of the log directory.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(5);
 /// The time between two searches for a log to compact.
@@ -25,36 +22,13 @@ const COMPACTION_INTERVAL: Duration = Duration::from_millis(400);
 /// The requests that a broker has sent or received to replicate its partitions.
 #[derive(Default)]
 pub(crate) struct Replication {
-    markers: Vec<PendingMarker>,
     /// The number and the time of the request to change ISRs.
     altering: Option<(u64, Duration)>,
     next_checkpoint: Duration,
     next_compaction: Duration,
 }
 
-/// A marker that waits until all replicas in sync have it.
-struct PendingMarker {
-    from: MachineId,
-    id: u64,
-    appended: UnacknowledgedMarker,
-    until: Duration,
-}
-
 impl Replication {
-    /// Lets a marker wait that was `appended` at the time `now`; `None` if the partition has refused it.
-    pub(crate) fn await_marker(
-        &mut self,
-        appended: Option<UnacknowledgedMarker>,
-        (from, id): (MachineId, u64),
-        now: Duration,
-        out: &mut Outbox,
-    ) {
-        match appended {
-            Some(appended) => self.markers.push(PendingMarker { from, id, appended, until: now + MARKER_TIMEOUT }),
-            None => out.push((from, Packet::Response(id, Response::Produce(None)))),
-        }
-    }
-
     /// Takes the response of a leader.
     pub(crate) fn fetched(&mut self, logs: &mut HostedLogs, id: u64, answer: &FollowerFetchResponse) {
         logs.replicas.fetched(id, answer);
@@ -111,17 +85,5 @@ impl Replication {
             logs.write_checkpoints()?;
         }
         logs.check()
-    }
-
-    /// Responds to the markers whose result is known.
-    pub(crate) fn respond(&mut self, now: Duration, out: &mut Outbox) {
-        self.markers.retain(|waiting| {
-            let is_safe = waiting.appended.acknowledgement();
-            if let Some(is_safe) = is_safe {
-                let offset = is_safe.then_some(waiting.appended.offset);
-                out.push((waiting.from, Packet::Response(waiting.id, Response::Produce(offset))));
-            }
-            is_safe.is_none() && now < waiting.until
-        });
     }
 }

@@ -1,10 +1,9 @@
-//! The connections on which the real handlers of a broker serve producers, consumers and followers.
+//! The connections on which the real handlers of a broker serve clients, followers and transaction coordinators.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use broker::simulated::{FollowerFetchResponse, SimulatedConnection, frames};
-use wire::messages::fetch::FetchRequest;
 
 use super::hosted_logs::HostedLogs;
 use crate::invariants::violation::Violation;
@@ -34,6 +33,7 @@ pub(crate) enum RequestKind {
     Produce,
     Consume,
     Replicate,
+    Marker,
 }
 
 impl RequestHandlers {
@@ -44,15 +44,9 @@ impl RequestHandlers {
         self.connections.push(OpenConnection { connection, from, kind: RequestKind::Produce, ids });
     }
 
-    /// Takes the fetch of a consumer or a follower.
-    pub(crate) fn fetch(
-        &mut self,
-        logs: &HostedLogs,
-        (from, id): (MachineId, u64),
-        kind: RequestKind,
-        request: &FetchRequest<'_>,
-    ) {
-        let connection = logs.replicas.connect(&frames::fetch(request));
+    /// Takes the `frame` of a consumer, a follower or a transaction coordinator.
+    pub(crate) fn request(&mut self, logs: &HostedLogs, (from, id): (MachineId, u64), kind: RequestKind, frame: &[u8]) {
+        let connection = logs.replicas.connect(frame);
         self.connections.push(OpenConnection { connection, from, kind, ids: [id].into() });
     }
 
@@ -79,6 +73,7 @@ impl OpenConnection {
             let response = match self.kind {
                 RequestKind::Produce => Response::Produce(frames::produced(frame).ok()),
                 RequestKind::Consume => Response::Consume(frames::fetched(frame)),
+                RequestKind::Marker => Response::Marker(frame.to_vec()),
                 RequestKind::Replicate => {
                     Response::Replicate(FollowerFetchResponse::new(frame.to_vec(), logs.replicas.view()))
                 }

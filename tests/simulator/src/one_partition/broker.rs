@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use broker::simulated::{
-    FollowerFetchResponse, Partition, QUICK_LEASE, RemoteStore, SimulatedBrokerOptions, SimulatedReplicas,
-    UnacknowledgedMarker, frames,
+    FollowerFetchResponse, MarkerAttempt, MarkerStep, Partition, QUICK_LEASE, RemoteStore, SimulatedBrokerOptions,
+    SimulatedReplicas, frames,
 };
 use config::TopicConfig;
 use host::{Clock, Disk, SimDisk};
-use record::{BrokerId, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionMarker, TransactionResult, Uuid};
-use storage::{LogDir, TransactionEnd};
+use record::{BrokerId, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionResult, Uuid};
+use storage::LogDir;
 use wire::messages::fetch::FetchRequest;
 
 use super::controller::{Controller, PARTITION};
@@ -94,15 +94,15 @@ impl Broker {
 
     /// Appends the marker that ends the transaction of a producer, if this broker takes itself for the leader.
     pub(crate) fn end_transaction(&self, producer_id: ProducerId, result: TransactionResult) -> Option<Offset> {
-        let end = TransactionEnd {
-            producer_id,
-            producer_epoch: ProducerEpoch(0),
-            marker: TransactionMarker { result, coordinator_epoch: 0 },
-            has_own_epoch: false,
-            base_timestamp: Timestamp::NONE,
-            seen_end: None,
-        };
-        Some(UnacknowledgedMarker::append(self.partition()?, &end, self.now())?.offset)
+        let image = self.replicas.view().image();
+        let reader = self.led()?.reader();
+        let offset = reader.end().offset;
+
+        let mut attempt = MarkerAttempt::new(image, PARTITION, producer_id, ProducerEpoch(0), result)?;
+        let MarkerStep::Send(marker) = attempt.responded(&self.respond(&attempt.first_request())) else { return None };
+        // Nobody waits for the acknowledgement.
+        self.respond(&marker);
+        (reader.end().offset > offset).then_some(offset)
     }
 
     /// Serves the fetch of a follower without waiting for records.

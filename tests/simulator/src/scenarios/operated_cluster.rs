@@ -82,6 +82,12 @@ fn carry_out(world: &mut World, operation: Operation) -> Result<(), Violation> {
             world.resume(node);
             Ok(())
         }
+        Operation::RemoveFiles => {
+            world.stop(node)?;
+            world.remove_any_files(node)?;
+            world.resume(node);
+            Ok(())
+        }
         Operation::CloneDisk => {
             let (disk, settings) = (world.machine(node).disk.fork_after_process_crash(), world.settings(node).clone());
             let copy = world.add(disk, settings);

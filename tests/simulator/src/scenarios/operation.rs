@@ -18,6 +18,8 @@ pub enum Operation {
     ReplaceDisk,
     /// A node gets an older snapshot of its disk.
     RestoreDisk,
+    /// Any set of the files of one replica vanishes while its node is down.
+    RemoveFiles,
     /// A copy of a running node's disk starts on another machine.
     CloneDisk,
     /// A node moves to another address, and the old machine starts again later.
@@ -60,10 +62,11 @@ impl Operation {
         [Operation::GrowBesideDeadNode, Operation::GrowOverRacks, Operation::NameFiveVoters, Operation::RestoreFounder];
 
     /// The operations on a cluster that runs.
-    pub const LATER: [Operation; 19] = [
+    pub const LATER: [Operation; 20] = [
         Operation::JoinOrLeave,
         Operation::ReplaceDisk,
         Operation::RestoreDisk,
+        Operation::RemoveFiles,
         Operation::CloneDisk,
         Operation::MoveNode,
         Operation::MoveAll,

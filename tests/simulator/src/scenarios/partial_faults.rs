@@ -10,7 +10,7 @@ use metadata::decide::CreateTopics;
 
 use crate::client::creation;
 use crate::invariants::violation::Violation;
-use crate::network::packet::{CLIENT, MachineId, NewRecord, Packet, RecordContent, Request};
+use crate::network::packet::{CLIENT, MachineId, NewRecord, Packet, PacketKind, RecordContent, Request};
 use crate::topic_settings::{MAX_LAG, is_compacted};
 use crate::world::World;
 use crate::world::health_checks::partitions;
@@ -97,7 +97,8 @@ fn fences_nobody(world: &World, but: Option<MachineId>) -> Result<(), String> {
 
 /// Loses all fetches of the nodes but `spared`. A follower that leaves an ISR for that must stay out.
 pub(crate) fn silence_followers(world: &mut World, spared: MachineId) -> Result<(), Violation> {
-    world.filters.silent_followers = world.nodes().into_iter().filter(|node| *node != spared).collect();
+    let silent = world.nodes().into_iter().filter(|node| *node != spared);
+    world.filters.lost = silent.map(|node| (node, PacketKind::ReplicaFetch)).collect();
     let (leader, mut out) = (world.machine(spared).id, BTreeSet::new());
     // Fetches that were under way arrive.
     world.wait(MAX_LAG / 2)?;
@@ -111,7 +112,7 @@ pub(crate) fn silence_followers(world: &mut World, spared: MachineId) -> Result<
         }
         Ok(())
     })?;
-    world.filters.silent_followers.clear();
+    world.filters.lost.clear();
     Ok(())
 }
 
@@ -120,33 +121,25 @@ pub(crate) fn silence_followers(world: &mut World, spared: MachineId) -> Result<
 pub(crate) fn delay_alterations(world: &mut World, node: MachineId) -> Result<(), Violation> {
     world.stop(node)?;
     world.wait(MAX_LAG * 2)?;
-    world.filters.held = Some(Vec::new());
+    world.filters.holding = world.nodes().into_iter().map(|leader| (leader, PacketKind::IsrChange)).collect();
     world.resume(node);
     world.until(|world| world.serves(node))?;
     world.wait(Duration::from_secs(1))?;
     world.switch_off(node);
     let id = world.machine(node).id.expect("the node has run");
     world.until_fenced(id)?;
-    world.filters.held = Some(release_held(world));
+    world.filters.held = world.deliver_held();
     world.wait(Duration::from_millis(100))?;
     world.restore_disk(node);
-    world.filters.silent_followers.insert(node);
+    world.filters.lost.insert((node, PacketKind::ReplicaFetch));
     world.resume(node);
     world.until(|world| world.serves(node))?;
     world.wait(Duration::from_secs(1))?;
-    release_held(world);
+    world.filters.holding.clear();
+    world.deliver_held();
     world.wait(Duration::from_secs(1))?;
-    world.filters.silent_followers.clear();
+    world.filters.lost.clear();
     Ok(())
-}
-
-/// Sends the requests that were held back, and returns them.
-fn release_held(world: &mut World) -> Vec<(MachineId, MachineId, Packet)> {
-    let held = world.filters.held.take().unwrap_or_default();
-    for (from, to, packet) in &held {
-        world.send(*from, vec![(*to, packet.clone())]);
-    }
-    held
 }
 
 /// Moves the logs of `node` to another directory while nothing is written, and no follower's fetch waits there. No

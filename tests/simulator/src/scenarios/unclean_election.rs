@@ -10,7 +10,7 @@ use metadata::decide::{ElectLeaders, ElectionType, PartitionToElect};
 use record::{BrokerId, PartitionIndex};
 
 use crate::invariants::violation::Violation;
-use crate::network::packet::MachineId;
+use crate::network::packet::{MachineId, PacketKind};
 use crate::node::preformed_cluster::DATA;
 use crate::topic_settings::MAX_LAG;
 use crate::world::World;
@@ -28,22 +28,21 @@ pub(crate) fn elect(world: &mut World) -> Result<(), Violation> {
         |id: BrokerId| MachineId::from(image.broker(id).expect("all replicas are registered").endpoints[0].port);
     let behind = *partition.replicas.iter().find(|id| Some(**id) != partition.leader).expect("there are followers");
     let others: Vec<BrokerId> = partition.replicas.iter().copied().filter(|id| *id != behind).collect();
-    world.filters.silent_followers.insert(address(behind));
+    world.filters.lost.insert((address(behind), PacketKind::ReplicaFetch));
     world.wait(MAX_LAG * 2)?;
     let confirmed: Vec<_> = world.client.records(&image).filter(|(of, ..)| *of == key).collect();
     world.give_up(vec![key]);
     for id in &others {
         world.stop(address(*id))?;
         world.until_fenced(*id)?;
-        world.filters.unregistered.insert(address(*id));
+        world.filters.lost.insert((address(*id), PacketKind::Registration));
         world.resume(address(*id));
     }
     world.request_until_done(|world, _| {
         let is_led = world.history.newest()?.topic(TOPIC)?.partitions[0].leader.is_some();
         (!is_led).then(|| request(vec![PartitionToElect { topic: TOPIC.into(), index: key.1 }]))
     })?;
-    world.filters.unregistered.clear();
-    world.filters.silent_followers.clear();
+    world.filters.lost.clear();
     world.heal()?;
     for id in others {
         let machine = &world.machines[&address(id)];

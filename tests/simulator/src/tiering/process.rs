@@ -55,7 +55,7 @@ impl Process {
         let (mut batch, records) = (BatchBuilder::new(Compression::None), 1 + rng.below(3) as usize);
         if rng.below(5) == 0 {
             let producer = ProducerId(rng.below(1 << 60) as i64);
-            confirm_transaction(partition, producer, self.broker.now());
+            confirm_transaction(partition, producer, 0, self.broker.now());
             batch.producer(producer, ProducerEpoch(0), 0).transactional(true);
         }
         for number in 0..records {

@@ -107,6 +107,7 @@ impl World {
         self.has_faults = false;
         self.network = Network::default();
         self.filters.refusing.clear();
+        self.filters.late = 0;
         for machine in self.machines.values_mut() {
             (machine.slowness, machine.frozen_until) = (Duration::ZERO, self.now.min(machine.frozen_until));
         }

@@ -65,6 +65,11 @@ impl World {
                 return Err(format!("node {node} has {} open logs instead of {wanted}", broker.logs.len()));
             }
         }
+        for (id, key) in self.committed.lost_files.iter().filter(|(_, key)| !self.committed.given_up.contains(key)) {
+            if self.replica(image, *id, *key).is_some_and(|replica| replica.reader().damaged_segments() > 0) {
+                return Err(format!("node {id} doesn't repair the replica that has lost files"));
+            }
+        }
         for (key, topic, partition) in partitions(image).filter(|(key, _, of)| !self.is_damaged(image, *key, of)) {
             let replicas = partition.replicas.iter().map(|id| self.replica(image, *id, key));
             let ends = replicas.map(|open| open.map(|open| (open.reader().end().offset, open.high_watermark().offset)));
@@ -97,8 +102,8 @@ impl World {
     pub(crate) fn check_consumers(&mut self) -> Result<(), Violation> {
         let image = Arc::clone(self.history.newest().expect("a settled cluster has metadata"));
         for (key, topic, partition) in partitions(&image) {
-            // A failed sync and a later power failure leave damage that only the scrubber finds, and that doesn't run
-            // here.
+            // A failed sync and a later power failure leave damage that only the scrubber's periodic checks find, which
+            // take days.
             let is_lost = self.committed.given_up.contains(&key)
                 && partition.replicas.iter().any(|id| self.has_damage(&image, *id, key));
             if is_lost || self.is_damaged(&image, key, partition) {
@@ -115,6 +120,7 @@ impl World {
                 self.committed.check_consumer(&key, &replica).map_err(wrong)?;
             }
         }
+        self.committed.lost_files.clear();
         Ok(())
     }
 

@@ -1,10 +1,13 @@
 //! The steps of an operator who follows the manual. Each returns when it is done, and the world runs meanwhile.
 
 use std::collections::BTreeSet;
+use std::io;
+use std::path::Path;
 use std::time::Duration;
 
+use broker::simulated::PartitionKey;
 use controller::Request as ControllerRequest;
-use host::SimDisk;
+use host::{Disk, Rng, SimDisk};
 use metadata::decide::{ReassignReplicas, Reassignment, UnregisterBroker};
 use metadata::{MetadataOp, Voter};
 use quorum::{MemberId, MembershipChange, QuorumStatus};
@@ -16,7 +19,9 @@ use crate::invariants::unclean_stops::RecordLoss;
 use crate::invariants::violation::Violation;
 use crate::network::packet::{CLIENT, MachineId, Packet, Request};
 use crate::node::machine::{Machine, NodeSettings, empty_disk};
+use crate::node::preformed_cluster::DATA;
 use crate::node::quorum_membership::{address_of, members};
+use crate::removed_files;
 use crate::world::World;
 
 /// The time in which a cluster must do what the operator waits for, beside the time in which faults strike.
@@ -113,16 +118,55 @@ impl World {
     /// Stops a node in order or kills it. The node stays down.
     pub(crate) fn stop(&mut self, node: MachineId) -> Result<(), Violation> {
         if self.rng.below(2) == 0 {
-            self.note(&format!("node {node} is stopped in order"));
-            self.machine(node).is_off = true;
-            self.until(|world| {
-                let now = world.now;
-                let Some(process) = &mut world.machine(node).process else { return Ok(()) };
-                process.broker.lifecycle.stop(now);
-                Err(format!("node {node} doesn't stop"))
-            })?;
+            self.stop_in_order(node)?;
         }
         self.switch_off(node);
+        Ok(())
+    }
+
+    /// Shuts a node down gracefully. The node stays down.
+    pub(crate) fn stop_in_order(&mut self, node: MachineId) -> Result<(), Violation> {
+        self.note(&format!("node {node} is stopped in order"));
+        self.machine(node).is_off = true;
+        self.until(|world| {
+            let now = world.now;
+            let Some(process) = &mut world.machine(node).process else { return Ok(()) };
+            process.broker.lifecycle.stop(now);
+            Err(format!("node {node} doesn't stop"))
+        })
+    }
+
+    /// Removes random files of one replica on a stopped node. Another node must have a replica too.
+    pub(crate) fn remove_any_files(&mut self, node: MachineId) -> Result<(), Violation> {
+        let id = self.machine(node).id.expect("the node has run");
+        let image = self.history.newest().expect("the cluster has metadata");
+        let replicated = partitions(image).filter(|(.., of)| of.replicas.contains(&id) && of.replicas.len() > 1);
+        let Some((key, ..)) = any(&self.rng, replicated) else { return Ok(()) };
+
+        let rng = Rng::seeded(self.rng.next_u64());
+        self.remove_files(node, key, |disk, log| removed_files::remove_any_files(disk, log, &rng))
+    }
+
+    /// Calls `remove` with the disk of a stopped node, and the directory of its replica of the partition `key`.
+    pub(crate) fn remove_files(
+        &mut self,
+        node: MachineId,
+        key: PartitionKey,
+        remove: impl FnOnce(&Disk, &Path) -> io::Result<Vec<String>>,
+    ) -> Result<(), Violation> {
+        let topic = self.history.newest().and_then(|image| image.topic_by_id(key.0)).expect("the topic exists");
+        let log = Path::new(DATA).join(format!("{}-{}", topic.name, key.1));
+        let disk = Disk::sim(self.machine(node).disk.clone());
+        if !disk.exists(&log).map_err(Violation::unexpected)? {
+            // The node has stopped before it heard of the replica.
+            return Ok(());
+        }
+
+        let id = self.machine(node).id.expect("the node has run");
+        self.committed.lost_files.insert((id, key));
+        self.note_stop(node, RecordLoss::Any);
+        let removed = remove(&disk, &log).map_err(Violation::unexpected)?;
+        self.note(&format!("node {node} loses files of {}: {removed:?}", log.display()));
         Ok(())
     }
 
@@ -249,8 +293,8 @@ impl World {
         };
         self.until(|world| is_whole(world))?;
         self.has_requests = true;
-        self.client.transactions.repeat_markers(&self.committed.given_up);
-        self.until(|world| match world.client.transactions.is_repeating() {
+        self.client.transactions.fence(&self.committed.given_up);
+        self.until(|world| match world.client.transactions.is_fencing() {
             true => Err("a partition takes no markers".to_owned()),
             false => Ok(()),
         })?;

@@ -26,6 +26,9 @@ impl World {
             let before = self.checked.replace(Arc::clone(&image));
             check_metadata(before.as_deref(), &image)?;
             self.replaced.update(&image, self.now);
+            if let Some(before) = &before {
+                self.processes.check(before, &image)?;
+            }
             before.iter().filter(|_| self.balances).try_for_each(|before| balancer_moves::check(before, &image))?;
             let mut stops = std::mem::take(&mut self.stops);
             stops.forget(&image, |id| self.registered(&image, id).is_some());
@@ -55,6 +58,10 @@ impl World {
         };
         let partition = topic.partition(key.1).expect("partitions are never removed");
         for id in partition.isr.iter().chain(partition.elr()) {
+            // The controller doesn't hear of lost files, but compares the logs before it elects an eligible replica.
+            if self.committed.lost_files.contains(&(*id, *key)) && !partition.isr.contains(id) {
+                continue;
+            }
             // A process that has not registered yet is out of sync as soon as it does.
             let Some(replica) = self.replica(image, *id, *key) else { continue };
             let (end, committed) = (replica.reader().end().offset, self.committed.end(key));

@@ -6,7 +6,7 @@ use record::Offset;
 use replica_runtime::replica_fetcher::PartitionKey;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
 use wire::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
-use wire::{ApiKey, ErrorCode, Message, Records, decode_body, decode_response_header, encode_request};
+use wire::{ApiKey, ErrorCode, Message, Records, Request, decode_body, decode_response_header, encode_request};
 
 const FETCH_VERSION: i16 = 18;
 const PRODUCE_VERSION: i16 = 13;
@@ -25,9 +25,7 @@ pub fn produce(partition: PartitionKey, batch: &[u8], acks: i16) -> Vec<u8> {
         timeout_ms: PRODUCE_TIMEOUT_MS,
         topic_data: vec![topic].into(),
     };
-    let mut frame = Vec::new();
-    encode_request(&mut frame, 0, None, PRODUCE_VERSION, &request);
-    frame
+    encode(PRODUCE_VERSION, &request)
 }
 
 /// Returns the offset that the response in `frame` gives to the batch of [`produce`], or its error.
@@ -53,9 +51,7 @@ pub fn consumer_fetch(partition: PartitionKey, offset: Offset, max_wait: Duratio
 
 /// Returns the frame of a Fetch request.
 pub fn fetch(request: &FetchRequest<'_>) -> Vec<u8> {
-    let mut frame = Vec::new();
-    encode_request(&mut frame, 0, None, FETCH_VERSION, request);
-    frame
+    encode(FETCH_VERSION, request)
 }
 
 /// Decodes the response to a request of [`fetch`].
@@ -82,7 +78,13 @@ pub fn split(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-fn decode<'f, M: Message<'f>>(frame: &'f [u8], api: ApiKey, version: i16) -> M {
+pub(super) fn encode<'r, R: Request + Message<'r>>(version: i16, request: &R) -> Vec<u8> {
+    let mut frame = Vec::new();
+    encode_request(&mut frame, 0, None, version, request);
+    frame
+}
+
+pub(super) fn decode<'f, M: Message<'f>>(frame: &'f [u8], api: ApiKey, version: i16) -> M {
     let body = decode_response_header(&frame[SIZE_FIELD_LEN..], api, version);
     body.and_then(|(_, body)| decode_body(body, version)).expect("the handlers write valid responses")
 }

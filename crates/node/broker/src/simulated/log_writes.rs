@@ -1,4 +1,4 @@
-//! Changes the logs of a simulated broker: the work of transaction coordinators, and compactions.
+//! Changes the logs of a simulated broker: verifies transactions, and compacts.
 
 use std::sync::Arc;
 
@@ -6,42 +6,18 @@ use arc_swap::ArcSwap;
 use config::CleanerConfig;
 use host::Rng;
 use parking_lot::Mutex;
-use record::{Offset, ProducerEpoch, ProducerId, Timestamp};
+use record::{ProducerEpoch, ProducerId, Timestamp};
 use replica_runtime::maintenance::cleaner::Cleaner;
-use replica_runtime::partition::{AckCondition, Partition};
+use replica_runtime::partition::Partition;
 use replica_runtime::replica_fetcher::FollowerAppender;
 use replica_runtime::replication_throttle::Throttle;
 use replica_runtime::stop_signal::StopSignal;
 use replica_runtime::view::View;
-use storage::TransactionEnd;
 
-/// Lets `producer` begin a transaction in `partition`, as the answer of its coordinator does (KIP-890).
-pub fn confirm_transaction(partition: &Partition, producer: ProducerId, now: Timestamp) {
-    if let Ok(Some(guard)) = partition.begin_verification(producer, ProducerEpoch(0), 0, now) {
+/// Lets `producer` begin a transaction in `partition` with `sequence`, as the answer of its coordinator does (KIP-890).
+pub fn confirm_transaction(partition: &Partition, producer: ProducerId, sequence: i32, now: Timestamp) {
+    if let Ok(Some(guard)) = partition.begin_verification(producer, ProducerEpoch(0), sequence, now) {
         partition.complete_verification(producer, guard);
-    }
-}
-
-/// A marker that was appended, and is not acknowledged yet.
-pub struct UnacknowledgedMarker {
-    pub offset: Offset,
-    partition: Arc<Partition>,
-    point: AckCondition,
-}
-
-impl UnacknowledgedMarker {
-    /// Appends the marker that ends a transaction. Returns `None` if the partition refuses.
-    pub fn append(partition: &Arc<Partition>, end: &TransactionEnd, now: Timestamp) -> Option<UnacknowledgedMarker> {
-        partition.check_in_sync().ok()?;
-        let offset = partition.reader().end().offset;
-        let point = partition.end_transaction(end, now).ok()?;
-        Some(UnacknowledgedMarker { offset, partition: Arc::clone(partition), point })
-    }
-
-    /// Returns `true` once the marker may be acknowledged, `false` if it never may, and `None` while neither is known.
-    pub fn acknowledgement(&self) -> Option<bool> {
-        let reached = self.partition.acknowledgement(&self.point)?;
-        Some(reached.is_ok() && self.partition.check_in_sync().is_ok())
     }
 }
 

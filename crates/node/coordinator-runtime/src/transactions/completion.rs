@@ -199,14 +199,14 @@ impl TransactionCompletion {
         let mut asked = Vec::new();
         for (leader, partitions) in elsewhere {
             let markers = RemoteMarkers {
-                connections: Arc::clone(self.coordinators.marker_connections.of(end.producer_id)),
                 image: Arc::clone(view.image()),
                 coordinator: self.coordinators.broker,
                 leader,
                 end: *end,
                 partitions,
             };
-            asked.push(tokio::spawn(markers.write()));
+            let connections = Arc::clone(self.coordinators.marker_connections.of(end.producer_id));
+            asked.push(tokio::spawn(markers.write(connections)));
         }
         for (topic, index, marked) in here {
             let result = match marked {

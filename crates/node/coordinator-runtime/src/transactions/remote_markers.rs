@@ -23,8 +23,8 @@ use wire::messages::write_txn_markers::{
 use super::markers::is_done;
 
 /// The markers of one transaction for the partitions of one other broker.
-pub(super) struct RemoteMarkers {
-    pub connections: Arc<BrokerConnections>,
+#[derive(Clone, Debug)]
+pub struct RemoteMarkers {
     /// The metadata in which `leader` leads all `partitions`.
     pub image: Arc<Image>,
     pub coordinator: BrokerId,
@@ -35,35 +35,29 @@ pub(super) struct RemoteMarkers {
 
 impl RemoteMarkers {
     /// Makes one attempt to write the markers. Returns the partitions that need none any longer.
-    pub(super) async fn write(self) -> TransactionPartitions {
+    pub(super) async fn write(self, connections: Arc<BrokerConnections>) -> TransactionPartitions {
+        self.try_write(&connections).await.unwrap_or_default()
+    }
+
+    async fn try_write(&self, connections: &BrokerConnections) -> Option<TransactionPartitions> {
+        let response = if self.needs_log_ends() {
+            let log_ends = connections.call(self.leader, &self.request_for_log_ends()).await?;
+            connections.call(self.leader, &self.request(Some(&log_ends.read().ok()?))).await?
+        } else {
+            connections.call(self.leader, &self.request(None)).await?
+        };
+        Some(marked_in(&response.read().ok()?))
+    }
+
+    /// Returns whether the markers must name the ends of their logs, and the leader understands that.
+    pub fn needs_log_ends(&self) -> bool {
         let checks_ends =
             self.image.broker(self.leader).is_some_and(|leader| leader.supports(OTTLA_FEATURE, LEVEL_0_42));
-        let marked = if checks_ends && !self.end.has_own_epoch {
-            self.send_with_log_ends().await
-        } else {
-            self.send(self.topics()).await
-        };
-        marked.unwrap_or_default()
-    }
-
-    fn topics(&self) -> Vec<WritableTxnMarkerTopic<'_>> {
-        let topics = self.partitions.iter().map(|(name, indexes)| WritableTxnMarkerTopic {
-            name,
-            partition_indexes: indexes.iter().copied().collect(),
-            ..Default::default()
-        });
-        topics.collect()
-    }
-
-    /// Sends the markers of those partitions whose ends the leader tells. The others wait for the next attempt.
-    async fn send_with_log_ends(&self) -> Option<TransactionPartitions> {
-        let frame = self.connections.call(self.leader, &self.request_for_log_ends()).await?;
-        let response: OffsetForLeaderEpochResponse<'_> = frame.read().ok()?;
-        self.send(response.topics.iter().filter_map(|topic| self.topic_with_log_ends(&topic)).collect()).await
+        checks_ends && !self.end.has_own_epoch
     }
 
     /// Returns the request for the ends of the present leader epochs, which are the ends of the logs.
-    fn request_for_log_ends(&self) -> OffsetForLeaderEpochRequest<'_> {
+    pub fn request_for_log_ends(&self) -> OffsetForLeaderEpochRequest<'_> {
         let mut topics = Vec::new();
         for (name, indexes) in &self.partitions {
             let topic = self.image.topic(name);
@@ -74,6 +68,35 @@ impl RemoteMarkers {
             topics.push(OffsetForLeaderTopic { topic: name, partitions: partitions.collect() });
         }
         OffsetForLeaderEpochRequest { replica_id: self.coordinator.0, topics: topics.into() }
+    }
+
+    /// Returns the request with the markers. With `log_ends`, it has only the partitions whose ends the leader has told.
+    /// The others wait for the next attempt.
+    pub fn request<'r>(&'r self, log_ends: Option<&OffsetForLeaderEpochResponse<'r>>) -> WriteTxnMarkersRequest<'r> {
+        let topics = match log_ends {
+            Some(log_ends) => log_ends.topics.iter().filter_map(|topic| self.topic_with_log_ends(&topic)).collect(),
+            None => self.topics(),
+        };
+        let end = &self.end;
+        let marker = WritableTxnMarker {
+            producer_id: end.producer_id.0,
+            producer_epoch: end.producer_epoch.0,
+            transaction_result: end.marker.result == TransactionResult::Commit,
+            topics: topics.into(),
+            coordinator_epoch: end.marker.coordinator_epoch,
+            transaction_version: if end.has_own_epoch { 2 } else { 0 },
+            base_timestamp: end.base_timestamp.0,
+        };
+        WriteTxnMarkersRequest { markers: vec![marker].into() }
+    }
+
+    fn topics(&self) -> Vec<WritableTxnMarkerTopic<'_>> {
+        let topics = self.partitions.iter().map(|(name, indexes)| WritableTxnMarkerTopic {
+            name,
+            partition_indexes: indexes.iter().copied().collect(),
+            ..Default::default()
+        });
+        topics.collect()
     }
 
     fn topic_with_log_ends<'t>(&self, ends: &OffsetForLeaderTopicResult<'t>) -> Option<WritableTxnMarkerTopic<'t>> {
@@ -88,26 +111,10 @@ impl RemoteMarkers {
             seen_ends: seen_ends.collect(),
         })
     }
-
-    async fn send(&self, topics: Vec<WritableTxnMarkerTopic<'_>>) -> Option<TransactionPartitions> {
-        let end = &self.end;
-        let marker = WritableTxnMarker {
-            producer_id: end.producer_id.0,
-            producer_epoch: end.producer_epoch.0,
-            transaction_result: end.marker.result == TransactionResult::Commit,
-            topics: topics.into(),
-            coordinator_epoch: end.marker.coordinator_epoch,
-            transaction_version: if end.has_own_epoch { 2 } else { 0 },
-            base_timestamp: end.base_timestamp.0,
-        };
-        let frame =
-            self.connections.call(self.leader, &WriteTxnMarkersRequest { markers: vec![marker].into() }).await?;
-        Some(marked_in(&frame.read().ok()?))
-    }
 }
 
 /// Returns the partitions in the response of another broker that need no marker any longer.
-fn marked_in(response: &WriteTxnMarkersResponse<'_>) -> TransactionPartitions {
+pub fn marked_in(response: &WriteTxnMarkersResponse<'_>) -> TransactionPartitions {
     let mut marked = TransactionPartitions::new();
     for topic in response.markers.iter().flat_map(|marker| marker.topics) {
         let done = topic.partitions.iter().filter(|partition| is_done(Some(partition.error_code)));

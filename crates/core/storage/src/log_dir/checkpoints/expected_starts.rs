@@ -17,6 +17,7 @@
 use std::io;
 
 use record::Offset;
+use record::planted::{self, Bug};
 
 use super::Checkpoints;
 use crate::files::io_errors::is_storage_full;
@@ -34,7 +35,7 @@ impl Checkpoints {
 
     /// Returns the offset from which on the log `name` must have segments; `None` if its first segment decides.
     pub(crate) fn expected_start(&self, name: &str) -> io::Result<Option<Offset>> {
-        if self.accepted_late_starts.lock().contains(name) {
+        if self.accepted_late_starts.lock().contains(name) || planted::is(Bug::MissingSegmentsCountAsDeleted) {
             return Ok(None);
         }
 
