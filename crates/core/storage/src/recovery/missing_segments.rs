@@ -126,7 +126,9 @@ fn by_inventory(listing: &LogFileListing, offsets: &Range<Offset>, size: u32) ->
     if inventory.has_loss(offsets) || listing.has_other_size(offsets.start, size) {
         Some(true)
     } else if bytes > size.into() {
-        (inventory.compacted_below == listing.compacted_below).then_some(true)
+        // A compaction that the inventory has missed would have left `offset-gaps` with another offset.
+        let is_outdated = listing.has_gaps && inventory.compacted_below != listing.compacted_below;
+        (!is_outdated).then_some(true)
     } else {
         inventory.covering(offsets).map(|_| false)
     }

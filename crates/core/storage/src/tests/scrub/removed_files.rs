@@ -199,10 +199,9 @@ fn a_salvage_gives_up_oldest_segments_that_no_replica_has() {
     assert_eq!(read_all(&again.reader()).unwrap().len(), left + 2, "with a marker and the new batch");
 }
 
-#[test]
-fn a_compacted_log_misses_its_oldest_segments_and_is_never_patched() {
-    let whole = SimDisk::new();
-    let mut log = create(&whole, small());
+/// Returns a log on `sim` with several compacted segments.
+fn compacted(sim: &SimDisk) -> Log {
+    let mut log = create(sim, small());
     for number in 0..60 {
         let key = if number % 3 == 0 { "hot".to_owned() } else { number.to_string() };
         append(&mut log, &[keyed(Compression::None, &[(&key, Some("value"))])]);
@@ -210,6 +209,27 @@ fn a_compacted_log_misses_its_oldest_segments_and_is_never_patched() {
     begin_segment(&mut log);
     assert!(compact(&mut log, NOW.0) > 0);
     log.dir().checkpoints().write_checkpoints().unwrap();
+    log
+}
+
+#[test]
+fn a_compacted_log_misses_a_middle_segment_that_goes_with_its_note_of_gaps() {
+    let whole = SimDisk::new();
+    let log = compacted(&whole);
+    log.reader().update_inventory().unwrap();
+
+    for stop in STOPS {
+        let sim = whole.fork_after_process_crash();
+        remove_all(&sim, "offset-gaps");
+        Disk::sim(sim.clone()).remove_file(&files(&sim, ".log")[1]).unwrap();
+        assert!(!open(&sim, small(), stop).damage().is_empty(), "{stop:?}");
+    }
+}
+
+#[test]
+fn a_compacted_log_misses_its_oldest_segments_and_is_never_patched() {
+    let whole = SimDisk::new();
+    let log = compacted(&whole);
 
     for stop in STOPS {
         let sim = whole.fork_after_process_crash();
