@@ -205,7 +205,8 @@ impl Partition {
             // The only replica of a partition follows nobody.
             Err(FollowerAppendError::Response(_) | FollowerAppendError::Unavailable(_)) => Vec::new(),
             Err(error) => {
-                tracing::error!(log = self.reader.log_name(), %error, "the damaged end of a replica could not be removed");
+                tracing::error!(log = self.reader.log_name(), %error,
+                    "the damaged end of a replica could not be removed");
                 Vec::new()
             }
         }
@@ -360,10 +361,12 @@ impl Partition {
 
     /// Collects the facts about `log` for a truncation. May read from the disk.
     fn log_facts<'a>(&self, log: &'a Log) -> Result<LogFacts<'a>, AppendError> {
+        let offsets = self.log_offsets();
         Ok(LogFacts {
-            offsets: self.log_offsets(),
+            offsets,
             epochs: log.epochs(),
-            stored_committed_end: log.may_be_committed()?,
+            // Without that offset all records may be committed. A log can still begin again then.
+            stored_committed_end: log.may_be_committed().unwrap_or(offsets.end),
             compacted_to: self.dir.checkpoints().compacted_to(log.name())?,
         })
     }

@@ -206,6 +206,19 @@ fn a_log_outside_of_the_leaders_range_is_truncated_or_begins_again() {
 }
 
 #[test]
+fn a_log_begins_again_although_its_committed_end_is_unreadable() {
+    let sim = SimDisk::new();
+    let follower = TestReplica::new(&sim, TopicConfig::default(), Pool::inline());
+    follower.follow(1);
+    follower.dir().checkpoints().compacted_to(&follower.reader().log_name()).unwrap();
+    follower.log.with(|log| log.note_may_be_committed(Offset(0))).unwrap().unwrap();
+
+    sim.inject(DiskFault::next(DiskOperationKind::Read, InjectedDiskFailure::Io));
+    follower.realign(LeaderEpoch(1), Offset(7)..Offset(9)).unwrap();
+    assert_eq!(follower.end(), Offset(7));
+}
+
+#[test]
 fn an_empty_log_continues_in_the_middle_of_a_batch() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     follower.realign(LeaderEpoch(1), Offset(3)..Offset(4)).unwrap();
