@@ -3,8 +3,8 @@
 //! The methods `handle_*` take an event with the facts about the log, and return what is to be done. The runtime holds
 //! the lock of the log from the facts to the end of the action, and reports each [`LogChange`] that it has made.
 //!
-//! Each of them checks the leader epoch first. So nothing that an earlier leader has sent gets into the log after a
-//! change of leaders (KIP-101).
+//! Each method that takes a response checks the leader epoch first. So nothing that an earlier leader has sent gets
+//! into the log after a change of leaders (KIP-101).
 
 mod actions;
 mod messages;

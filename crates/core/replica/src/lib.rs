@@ -13,6 +13,7 @@
 //! * A [`Leader`] exists for one leader epoch. It knows how far each follower has copied the log, computes the high
 //!   watermark, and proposes changes of the ISR. Only the controller changes that set.
 //! * A [`Follower`] decides what each response of its leader does to the log, and what becomes of removed records.
+//! * The follower of a tiered partition skips [`MovedRecords`].
 //! * A replica that its disk has damaged is patched or copied again, or waits: see [`repair_step`].
 //!
 //! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-320, KIP-497, KIP-841, KIP-903 and KIP-966. Together with
@@ -38,6 +39,7 @@ mod log_facts;
 mod repair;
 #[cfg(test)]
 mod testing;
+mod uploaded_records;
 
 pub use assignment::{
     Assignment, CurrentRole, FetchChange, LostEnd, Placement, RetireReason, RoleChange, TieredLog, isr_eligible_epoch,
@@ -55,6 +57,7 @@ pub use leader::{
 pub use leadership::Leadership;
 pub use log_facts::{LogFacts, LogOffsets, recovered_high_watermark};
 pub use repair::{Health, RepairObstacle, RepairStep, ReplicaRoles, lost_in_both, repair_step};
+pub use uploaded_records::{MovedRecords, MovedRecordsAction, RestartAfterUploads};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

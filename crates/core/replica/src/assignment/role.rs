@@ -113,9 +113,22 @@ impl Assignment<'_> {
         FetchChange { begins_epoch: is_new_epoch && fetches_from.is_some(), fetches_from }
     }
 
+    /// Returns whether a tiered replica whose role was `before` serves nobody yet, although it is elected.
+    /// `is_deferred` says that it has waited so far. `log` returns the facts about its log; `None` if that is out of
+    /// service.
+    pub fn defers_leading(
+        self,
+        before: Leadership,
+        is_deferred: bool,
+        log: impl FnOnce() -> Option<TieredLog>,
+    ) -> bool {
+        let is_elected = self.leadership().is_here && !before.is_here;
+        is_elected && (is_deferred || log().is_some_and(|log| self.may_lack_uploads(log)))
+    }
+
     /// Returns whether an elected replica must compare its `log` with tiered storage before it leads. If the log ended
     /// before the uploaded records, it would give their offsets to other records.
-    pub fn may_lack_uploads(self, log: TieredLog) -> bool {
+    pub(super) fn may_lack_uploads(self, log: TieredLog) -> bool {
         let is_short = log.end < log.known_end;
         // Whoever has written records or the manifest after an unclean election has compared them before.
         let may_be_unclean = self.partition.doubtful_election().leader_epoch > log.last_written_epoch;

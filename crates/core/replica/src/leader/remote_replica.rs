@@ -232,7 +232,8 @@ impl RemoteReplica {
         (self.caught_up_at, self.latest_fetch, self.is_idle, self.is_late) = (None, None, false, true);
     }
 
-    /// Resets the fields that only decide when the follower becomes late, and what compactions keep for it.
+    /// Resets the fields that decide when the follower is late, whether it may join all the same, and what compactions
+    /// keep for it.
     #[cfg(feature = "search")]
     pub(super) fn forget_pace(&mut self, now: Duration) {
         self.caught_up_at = (!self.is_late).then_some(now);

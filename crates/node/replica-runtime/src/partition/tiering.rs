@@ -16,7 +16,7 @@ use deletion::Reason;
 use record::planted::{self, Bug};
 use record::sync::AtomicI64;
 use record::{LeaderEpoch, Offset, Timestamp, Uuid};
-use replica::{Assignment, Leadership, TieredLog};
+use replica::{Assignment, Leadership, RestartAfterUploads, TieredLog};
 use storage::{AppendError, EarlierSegment, LogConfig, ProducerReplay, ReadError};
 use tier::{Manifest, Place};
 
@@ -113,28 +113,26 @@ impl Partition {
         self.expire_below(end, &Reason::InStore)
     }
 
-    /// Restarts the log at `offset`, up to which the adopted manifest has all records, unless the replica leads or has
-    /// left `epoch`. With `keeps_own` its records go to quarantine. Returns the files that are no longer needed.
+    /// Carries out `restart` if that is still due. The adopted manifest must have all records up to its offset, where
+    /// the log has these `producers`. Returns the files that are no longer needed.
     pub fn restart_after_remote(
         &self,
-        epoch: LeaderEpoch,
-        (offset, producers): (Offset, ProducerReplay),
-        keeps_own: bool,
+        restart: RestartAfterUploads,
+        producers: ProducerReplay,
     ) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let files = self.log.with(|log| {
-            let is_behind = keeps_own || self.reader.end().offset < offset;
-            if !self.role.leadership().follows_in(epoch) || !is_behind {
+            if !restart.is_due(self.role.leadership(), self.reader.end().offset) {
                 return Ok(Vec::new());
             }
             self.log.count_truncation();
             let mut files = Vec::new();
-            if keeps_own {
+            if restart.is_contradicted {
                 let kept;
                 (kept, files) = log.delete_for(&Reason::InStore).truncate_to_quarantine(self.local_start())?;
                 tracing::warn!(log = log.name(), kept = %kept.display(),
                     "tiered storage has other records than this replica, which has moved its own to quarantine");
             }
-            files.extend(log.delete_for(&Reason::InStore).restart_with(offset, producers)?);
+            files.extend(log.delete_for(&Reason::InStore).restart_with(restart.offset, producers)?);
             Ok::<_, AppendError>(files)
         });
         self.follow_high_watermark(Offset(0));
@@ -239,9 +237,7 @@ impl Partition {
         let before = self.role.leadership();
         let next = assignment.leadership();
 
-        let is_elected = next.is_here && !before.is_here;
-        let may_lack_uploads = || self.tiered_log(tiered).is_some_and(|log| assignment.may_lack_uploads(log));
-        let waits = is_elected && (deferred.is_some() || may_lack_uploads());
+        let waits = assignment.defers_leading(before, deferred.is_some(), || self.tiered_log(tiered));
         *deferred = waits.then(|| (assignment.partition.clone(), assignment.own));
         tiered.work().is_deferred = waits;
 
