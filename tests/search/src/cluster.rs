@@ -27,7 +27,10 @@ pub(crate) struct Cluster {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct EventCounts {
     pub(crate) records: u8,
+    pub(crate) partition_changes: u8,
     pub(crate) elections: u8,
+    pub(crate) leader_moves: u8,
+    pub(crate) log_comparisons: u8,
     pub(crate) isr_shrinks: u8,
     pub(crate) isr_expansions: u8,
     pub(crate) crashes: u8,
@@ -246,12 +249,18 @@ impl Cluster {
     }
 
     fn decide(&mut self, request: Request, shared: &Shared) -> Option<IsrAlterationOutcome> {
+        let is_move = matches!(request, Request::MoveLeader(_));
         let decision = shared.controller.decide(&self.metadata, request);
+
         let before = self.metadata.partition();
         let after = decision.metadata.partition();
         if after.leader.is_some() && after.leader_epoch != before.leader_epoch {
             self.counts.elections += 1;
+            self.counts.leader_moves += u8::from(is_move);
+            self.counts.log_comparisons += u8::from(before.leader.is_none());
         }
+        self.counts.partition_changes += u8::from(after.partition_epoch != before.partition_epoch);
+
         self.metadata = decision.metadata;
         decision.outcome
     }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use controller_runtime::peers::replica_reports::isr_changes::outcome_of_result;
 use metadata::decide::{
     AlterPartitions, CreateTopics, ElectLeaders, ElectionType, FenceBroker, NewTopic, ProposedIsrChange,
-    RecoverPartitions, RegisterBroker, ReplaceSuspectedBrokers, ReplicaAssignment, ReplicaLog, TopicDefaults,
-    TopicReplicationDefaults, UnfenceBroker,
+    ReassignReplicas, Reassignment, RecoverPartitions, RegisterBroker, ReplaceSuspectedBrokers, ReplicaAssignment,
+    ReplicaLog, TopicDefaults, TopicReplicationDefaults, UnfenceBroker,
 };
 use metadata::features::{BOOTSTRAP_FEATURES, LATEST_LEVEL, OTTLA_FEATURE, bootstrap_records};
 use metadata::records::FeatureRange;
@@ -50,6 +50,8 @@ pub(crate) enum Request {
     /// A broker has missed heartbeats, but its session has not expired.
     Suspect(BrokerId),
     ElectPreferredLeader,
+    /// An operator makes a replica in sync the preferred leader, and elects it. The ISR stays as it is.
+    MoveLeader(BrokerId),
     /// The process with the number `process` has started on a broker, after a power failure or for the first time.
     Register {
         broker: BrokerId,
@@ -146,7 +148,11 @@ impl Controller {
     }
 
     fn decide_anew(&self, metadata: &Metadata, request: &Request) -> Decision {
-        let (image, reply) = commit(&metadata.image, &operation(metadata, request));
+        let before = match request {
+            Request::MoveLeader(id) => &commit(&metadata.image, &move_to_front(*id)).0,
+            _ => &metadata.image,
+        };
+        let (image, reply) = commit(before, &operation(metadata, request));
         let outcome = match (request, reply) {
             (Request::ChangeIsr { request, .. }, Some(Reply::AlterPartitions(mut results))) => {
                 Some(outcome_of_result(results.remove(0), &request.alteration))
@@ -179,7 +185,7 @@ fn operation(metadata: &Metadata, request: &Request) -> MetadataOp {
         Request::Fence(id) => MetadataOp::FenceBroker(FenceBroker { id: *id, epoch: metadata.broker(*id).epoch }),
         Request::Unfence(id) => MetadataOp::UnfenceBroker(UnfenceBroker { id: *id, epoch: metadata.broker(*id).epoch }),
         Request::Suspect(id) => MetadataOp::ReplaceSuspectedBrokers(suspicion(vec![*id])),
-        Request::ElectPreferredLeader => MetadataOp::ElectLeaders(ElectLeaders {
+        Request::ElectPreferredLeader | Request::MoveLeader(_) => MetadataOp::ElectLeaders(ElectLeaders {
             election_type: ElectionType::Preferred,
             partitions: None,
             logs: Default::default(),
@@ -211,6 +217,14 @@ fn operation(metadata: &Metadata, request: &Request) -> MetadataOp {
             MetadataOp::AlterPartitions(request)
         }
     }
+}
+
+/// Returns the reassignment that makes `broker` the first replica.
+fn move_to_front(broker: BrokerId) -> MetadataOp {
+    let mut replicas = BROKERS.to_vec();
+    replicas.sort_by_key(|id| *id != broker);
+    let partitions = vec![Reassignment { topic: "t".into(), index: INDEX, replicas: Some(replicas) }];
+    MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: false, chooses_factor: false })
 }
 
 fn suspicion(suspects: Vec<BrokerId>) -> ReplaceSuspectedBrokers {

@@ -17,10 +17,14 @@ const REACHES_BOUNDS: &str = "all records are committed after as many faults as 
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
     pub records: u8,
-    /// The elections that give the partition a leader.
+    /// The decisions that change the partition in the metadata: its leader, its ISR, or only its partition epoch.
+    pub partition_changes: u8,
+    /// The changes that give the partition a leader.
     pub elections: u8,
-    /// The changes of the partition in the metadata: of its leader, its ISR, or only its partition epoch.
-    pub partition_changes: i32,
+    /// The elections by an operator. The others take the former leader out of the ISR, or bring the preferred one back.
+    pub leader_moves: u8,
+    /// The elections after the ISR was empty, which compare the logs (KIP-966).
+    pub log_comparisons: u8,
     /// The requests of leaders to take followers out of the ISR. The controller also does that by itself.
     pub isr_shrinks: u8,
     /// The requests of leaders to take a follower into the ISR.
@@ -168,6 +172,7 @@ impl Model for Search {
             add_broker_decisions(cluster, node, events);
             self.add_metadata_events(cluster, node, events);
         }
+        self.add_leader_moves(cluster, events);
         add_elections(cluster, events);
         if cluster.late.is_some() {
             events.push(Event::DeliverLateMessage);
@@ -185,14 +190,17 @@ impl Model for Search {
     }
 
     fn within_boundary(&self, cluster: &Cluster) -> bool {
-        let Bounds { elections, isr_shrinks, isr_expansions, partition_changes, .. } = self.bounds;
-        // The controller could only refuse a request that would exceed the bound.
+        let (counts, bounds) = (cluster.counts, self.bounds);
+        let partition_epoch = cluster.metadata.partition().partition_epoch;
+        // A request for the present partition epoch needs another change, or the controller could only refuse it.
         let mut requests = cluster.nodes().filter_map(Node::requested_alteration);
-        cluster.counts.elections <= elections
-            && cluster.counts.isr_shrinks <= isr_shrinks
-            && cluster.counts.isr_expansions <= isr_expansions
-            && cluster.metadata.partition().partition_epoch <= partition_changes
-            && requests.all(|request| request.partition_epoch < partition_changes)
+        let has_request = requests.any(|request| request.partition_epoch == partition_epoch);
+
+        counts.partition_changes + u8::from(has_request) <= bounds.partition_changes
+            && counts.elections <= bounds.elections
+            && counts.log_comparisons <= bounds.log_comparisons
+            && counts.isr_shrinks <= bounds.isr_shrinks
+            && counts.isr_expansions <= bounds.isr_expansions
     }
 
     fn properties(&self) -> Vec<Property<Search>> {
@@ -203,9 +211,19 @@ impl Model for Search {
 
 impl Search {
     fn has_reached_bounds(&self, cluster: &Cluster) -> bool {
-        let Bounds { records, elections, isr_shrinks, isr_expansions, crashes, late, .. } = self.bounds;
-        let has_all_events = cluster.counts == EventCounts { records, elections, isr_shrinks, isr_expansions, crashes };
-        has_all_events && cluster.late.is_some() == late.is_some() && cluster.committed.len() == usize::from(records)
+        let bounds = self.bounds;
+        let all_events = EventCounts {
+            records: bounds.records,
+            partition_changes: bounds.partition_changes,
+            elections: bounds.elections,
+            leader_moves: bounds.leader_moves,
+            log_comparisons: bounds.log_comparisons,
+            isr_shrinks: bounds.isr_shrinks,
+            isr_expansions: bounds.isr_expansions,
+            crashes: bounds.crashes,
+        };
+        let has_all_faults = cluster.counts == all_events && cluster.late.is_some() == bounds.late.is_some();
+        has_all_faults && cluster.committed.len() == usize::from(bounds.records)
     }
 
     fn may_delay(&self, cluster: &Cluster, message: Message) -> bool {
@@ -264,6 +282,15 @@ impl Search {
         if self.may_delay(cluster, Message::Metadata) {
             events.push(Event::DelayMetadata(node.id));
         }
+    }
+
+    fn add_leader_moves(&self, cluster: &Cluster, events: &mut Vec<Event>) {
+        if cluster.counts.leader_moves == self.bounds.leader_moves {
+            return;
+        }
+        let partition = cluster.metadata.partition();
+        let followers = partition.isr.iter().filter(|id| Some(**id) != partition.leader);
+        events.extend(followers.map(|id| Event::Decide(Request::MoveLeader(*id))));
     }
 
     fn add_crashes(&self, cluster: &Cluster, node: &Node, events: &mut Vec<Event>) {
