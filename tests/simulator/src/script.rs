@@ -1,7 +1,8 @@
 //! A cluster that does only what a test tells it, step by step.
 //!
 //! Three nodes vote, and three others have the replicas of one partition, with `min.insync.replicas=2`. All invariants
-//! of the random simulations are checked after each message. Each step returns when it is done.
+//! of the random simulations are checked after each message. Each step returns when it is done. A write is sent
+//! once, so wait for the new leader after a change.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -247,7 +248,8 @@ impl Script {
         })
     }
 
-    /// Ends all faults, and checks that each replica then gives a consumer of committed records exactly these `keys`.
+    /// Ends all faults, and checks that each replica then gives a consumer of committed records a value for exactly
+    /// these `keys`. Name them in alphabetical order, each once.
     pub fn heal_and_expect(&mut self, keys: &str) -> Step {
         self.world.filters = Default::default();
         self.world.network.cut.clear();

@@ -49,6 +49,7 @@ fn kip_101_a_follower_keeps_committed_records_above_its_high_watermark() {
         cluster.lose(&[FetchResponsesOf(A)])?;
         cluster.deliver_held()?;
 
+        // The fetches stay held, so C can't copy the record again before B dies.
         cluster.kill(A);
         cluster.await_leader(B)?;
         cluster.kill(B);
@@ -92,8 +93,8 @@ fn kip_320_a_fetch_of_an_earlier_epoch_acknowledges_nothing() {
     });
 }
 
-/// The controller may accept a follower, and elect it, before the leader hears of that. So a proposed follower counts
-/// from the moment of the request.
+/// The controller may accept a follower before the leader hears of that, and may elect it from then on. So a proposed
+/// follower counts from the moment of the request.
 #[test]
 fn kip_497_no_record_is_committed_without_a_follower_that_is_proposed_for_the_isr() {
     scenario(Bug::ProposedFollowersDoNotCount, "lacks committed records", |cluster| {
@@ -146,6 +147,7 @@ fn kip_966_the_last_replica_in_sync_loses_power_and_no_committed_record() {
 fn a_late_alter_partition_adds_no_follower_that_lacks_records() {
     scenario(Bug::RefusedIsrChangesAreForgotten, "lacks committed records", |cluster| {
         propose_c_for_the_isr(cluster)?;
+        // C is fenced, so the controller refuses the repeated request.
         cluster.isolate(C)?;
         cluster.pass(&[IsrChangesOf(A)]);
         cluster.commit("b")?;
@@ -166,6 +168,31 @@ fn a_late_marker_does_not_end_the_next_transaction() {
         cluster.end_transaction(Abort)?;
 
         cluster.write_in_transaction('b')?;
+        cluster.deliver_held()?;
+        cluster.write_in_transaction('c')?;
+        cluster.end_transaction(Commit)?;
+        cluster.heal_and_expect("bc")
+    });
+}
+
+/// The end that a marker names holds only in its leader epoch. Later the log may have been truncated below it.
+#[test]
+fn a_late_marker_of_an_earlier_leader_epoch_does_not_end_the_next_transaction() {
+    scenario(Bug::LateMarkersCount, "gets \"c\", not \"bc\"", |cluster| {
+        cluster.write_in_transaction('a')?;
+        cluster.lose(&[FetchesOf(B), FetchesOf(C)])?;
+        for key in "wxyz".chars() {
+            cluster.append(key)?;
+        }
+        cluster.hold_marker(Abort)?;
+
+        cluster.elect(B)?;
+        cluster.pass(&[FetchesOf(B), FetchesOf(C)]);
+        cluster.end_transaction(Abort)?;
+        cluster.write_in_transaction('b')?;
+        cluster.await_isr(&[A, B, C])?;
+
+        cluster.elect(A)?;
         cluster.deliver_held()?;
         cluster.write_in_transaction('c')?;
         cluster.end_transaction(Commit)?;

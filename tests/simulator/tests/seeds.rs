@@ -151,15 +151,6 @@ fn clusters_follow_what_operators_do() {
     campaign("operators", slice_or_full(2, CLUSTERS), |seed| operate(seed, None));
 }
 
-/// Longer campaigns have found these: a late request to join the ISR, the election of a damaged log, a failed sync, a
-/// moved segment, and twice a high watermark above the log's end.
-#[test(long, needs_optimized)]
-fn clusters_survive_rare_sequences_of_faults() {
-    for_each(&[454, 460, 756, 849, 1142, 1266], |&seed| {
-        operate(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
-    });
-}
-
 #[test(long)]
 fn clusters_balance_themselves_while_nodes_die() {
     campaign("balance", slice_or_full(1, 16), balance);

@@ -45,6 +45,8 @@ pub(crate) struct SimBroker {
     handlers: RequestHandlers,
     /// `true` if the logs don't follow `image` yet.
     is_behind: bool,
+    /// `true` once the process was asked to shut down.
+    pub(crate) is_stopping: bool,
     call: Option<LifecycleRequest>,
     reports_at: Duration,
 }
@@ -83,6 +85,7 @@ impl SimBroker {
             replication,
             handlers: RequestHandlers::default(),
             is_behind: false,
+            is_stopping: false,
             call: None,
             reports_at: now,
         }
@@ -95,6 +98,12 @@ impl SimBroker {
     /// Returns the id of this process in its registration.
     pub(crate) fn incarnation(&self) -> Uuid {
         self.registration.incarnation
+    }
+
+    /// Begins a graceful shutdown.
+    pub(crate) fn stop(&mut self, now: Duration) {
+        self.is_stopping = true;
+        self.lifecycle.stop(now);
     }
 
     /// Takes the newest cluster metadata.

@@ -78,7 +78,7 @@ impl World {
             _ => {
                 let now = self.now;
                 if let Some(process) = &mut self.machine(node).process {
-                    process.broker.lifecycle.stop(now);
+                    process.broker.stop(now);
                 }
                 "node stopped in order"
             }

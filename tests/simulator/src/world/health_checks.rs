@@ -42,6 +42,10 @@ impl World {
         let (Some(process), Some(image)) = (&machine.process, self.history.newest()) else {
             return Err(format!("node {node} is {}", machine.describe(self.now)));
         };
+        if process.broker.is_stopping {
+            return Err(format!("node {node} shuts down"));
+        }
+
         let registered = image.broker(process.broker.id()).filter(|known| known.is_active());
         let is_registered = registered.is_some_and(|known| Some(known.epoch) == process.broker.lifecycle.epoch());
         match is_registered && process.broker.lifecycle.fenced_from() > self.now {

@@ -22,6 +22,7 @@ use crate::node::machine::{Machine, NodeSettings, empty_disk};
 use crate::node::preformed_cluster::DATA;
 use crate::node::quorum_membership::{address_of, members};
 use crate::removed_files;
+use crate::topic_settings::is_compacted;
 use crate::world::World;
 
 /// The time in which a cluster must do what the operator waits for, beside the time in which faults strike.
@@ -131,7 +132,7 @@ impl World {
         self.until(|world| {
             let now = world.now;
             let Some(process) = &mut world.machine(node).process else { return Ok(()) };
-            process.broker.lifecycle.stop(now);
+            process.broker.stop(now);
             Err(format!("node {node} doesn't stop"))
         })
     }
@@ -141,10 +142,11 @@ impl World {
         let id = self.machine(node).id.expect("the node has run");
         let image = self.history.newest().expect("the cluster has metadata");
         let replicated = partitions(image).filter(|(.., of)| of.replicas.contains(&id) && of.replicas.len() > 1);
-        let Some((key, ..)) = any(&self.rng, replicated) else { return Ok(()) };
+        let Some((key, topic, _)) = any(&self.rng, replicated) else { return Ok(()) };
+        let is_compacted = is_compacted(&topic.name);
 
         let rng = Rng::seeded(self.rng.next_u64());
-        self.remove_files(node, key, |disk, log| removed_files::remove_any_files(disk, log, &rng))
+        self.remove_files(node, key, |disk, log| removed_files::remove_any_files(disk, log, is_compacted, &rng))
     }
 
     /// Calls `remove` with the disk of a stopped node, and the directory of its replica of the partition `key`.
