@@ -25,6 +25,6 @@ pub fn record(replicas: &[i32], isr: &[i32], leader: i32, epoch: i32) -> Partiti
 
 pub fn partition(record: PartitionRecord) -> Partition {
     let records = [TopicRecord { name: "t".into(), topic_id: record.topic_id }.into(), record.into()];
-    let image = Image::restore(Uuid::ZERO, LogEnd::START, &records).unwrap();
-    image.topic("t").unwrap().partitions[0].clone()
+    let image = Image::restore(Uuid::ZERO, LogEnd::START, &records).expect("the records are valid");
+    image.topic("t").expect("the records create the topic").partitions[0].clone()
 }

@@ -193,7 +193,8 @@ impl HostedLogs {
         self.serve_moved_log(view, partition, log.map_err(LogUnavailableError::from))
     }
 
-    /// Returns the topic of the retired partition `moved` in `view`, with a new partition in its place that serves `log`.
+    /// Returns the topic of the retired partition `moved` in `view`, with a new partition in its place that serves
+    /// `log`.
     fn serve_moved_log(
         &self,
         view: &View,

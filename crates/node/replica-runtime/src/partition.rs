@@ -19,7 +19,6 @@ mod apply;
 mod changed_partitions;
 mod conditional_append;
 mod errors;
-mod flush_queue;
 mod flusher;
 mod follower;
 mod isr_change_queue;
@@ -55,9 +54,8 @@ pub use ack_point::AckCondition;
 pub use acknowledgement::AckWaiter;
 pub use changed_partitions::{ChangedPartitions, PartitionChangeKind};
 pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
-pub use flush_queue::{FLUSHES_MAX, FlushQueue};
-pub use flusher::FlushHold;
 use flusher::Flusher;
+pub use flusher::{FLUSHES_MAX, FlushHold, FlushQueue};
 pub use follower::{FollowerAppendError, RemovedSegmentFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
@@ -71,8 +69,8 @@ use published::{PublishedRole, PublishedSettings};
 pub use reads::{DOWNLOAD_POLL, until_downloaded};
 use replication::ReplicationState;
 pub use restore::{RestoreError, RestoredBatches};
+use tiered_replica::RemoteTier;
 pub use tiered_replica::{RemoteRecords, TierWork, TieredReplica};
-use tiering::RemoteTier;
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {
@@ -90,7 +88,7 @@ pub struct Partition {
     /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach
     /// all replicas in sync.
     fetch_waiters: Waiters,
-    flusher: Flusher,
+    flusher: Flusher<Partition>,
     remote: RemoteTier,
     maintenance: Maintenance,
     traffic: PartitionTraffic,
@@ -108,8 +106,8 @@ pub enum ReadUpperBound {
 }
 
 impl Partition {
-    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Partition::apply_assignment`]
-    /// has applied its metadata.
+    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until
+    /// [`Partition::apply_assignment`] has applied its metadata.
     pub fn new(
         index: PartitionIndex,
         topic_id: TopicId,

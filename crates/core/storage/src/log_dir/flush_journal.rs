@@ -12,13 +12,14 @@
 //!
 //! The replay runs before any log is opened. Recovery then finds the segments as if each had been synced.
 //!
-//! A file is *closed* when it is full, and by [`LogDir::expire_flush_journal`], because it may have records that were
+//! A file is *closed* when it is full, and by `LogDir::expire_flush_journal`, because it may have records that were
 //! deleted since. One sync of the filesystem makes the bytes of all files that were closed before it durable in their
 //! segments. These files are then removed, oldest first, because a later one may void entries of an earlier one.
 //!
 //! A log directory writes a flush journal only if `syncfs` is known to work on its filesystem.
 //! An existing journal is replayed on any filesystem.
 
+mod background;
 mod replay;
 
 use std::collections::HashMap;
@@ -33,8 +34,8 @@ use host::{File, OpenMode};
 use parking_lot::Mutex;
 use record::Offset;
 
+use super::LastShutdown;
 use super::root::LogDirRoot;
-use super::{LastShutdown, LogDir};
 use crate::files;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::journal_commit::Commit;
@@ -279,33 +280,5 @@ impl FlushJournal {
 
     fn path(&self, number: u64) -> PathBuf {
         self.root.path().join(format!("{PREFIX}{number}"))
-    }
-}
-
-impl LogDir {
-    /// Removes the files of the flush journal, which may have records that a compaction has removed since. Blocks.
-    ///
-    /// # Errors
-    /// The log directory has failed.
-    pub fn clear_flush_journal(&self) -> io::Result<()> {
-        self.flush_journal().clear()
-    }
-
-    /// Removes the files of the flush journal in the background, so that deleted records don't stay in a file that
-    /// never gets full. Costs nothing without such files. An error fails the log directory.
-    pub fn expire_flush_journal(self: &Arc<Self>) {
-        self.in_background(|dir| _ = dir.clear_flush_journal());
-    }
-
-    /// Makes all entries durable that were added to the flush journal so far. An error has failed the log directory.
-    pub(crate) fn commit_flush_journal(self: &Arc<Self>) -> io::Result<()> {
-        let mut writer = self.flush_journal.writer.lock();
-        self.flush_journal().commit(&mut writer)?;
-        if writer.file.as_ref().is_some_and(|file| file.end >= self.flush_journal.file_bytes) {
-            self.flush_journal().close_file(&mut writer);
-            drop(writer);
-            self.in_background(|dir| _ = dir.flush_journal().remove_closed_files());
-        }
-        Ok(())
     }
 }

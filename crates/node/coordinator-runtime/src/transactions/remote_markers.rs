@@ -70,8 +70,8 @@ impl RemoteMarkers {
         OffsetForLeaderEpochRequest { replica_id: self.coordinator.0, topics: topics.into() }
     }
 
-    /// Returns the request with the markers. With `log_ends`, it has only the partitions whose ends the leader has told.
-    /// The others wait for the next attempt.
+    /// Returns the request with the markers. With `log_ends`, it has only the partitions whose ends the leader has
+    /// told. The others wait for the next attempt.
     pub fn request<'r>(&'r self, log_ends: Option<&OffsetForLeaderEpochResponse<'r>>) -> WriteTxnMarkersRequest<'r> {
         let topics = match log_ends {
             Some(log_ends) => log_ends.topics.iter().filter_map(|topic| self.topic_with_log_ends(&topic)).collect(),

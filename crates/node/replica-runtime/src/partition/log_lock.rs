@@ -1,4 +1,5 @@
-//! Guards the log of a partition and its [`Follower`] with one lock, and keeps their state for readers without the lock.
+//! Guards the log of a partition and its [`Follower`] with one lock, and keeps their state for readers without the
+//! lock.
 //!
 //! ```text
 //! InUse ---> Moved      the log now lies in another log directory, or on other brokers

@@ -11,7 +11,7 @@ use replica::{Assignment, FollowerFetch};
 use storage::{Log, ReadMode};
 use wire::ErrorCode;
 
-use super::flush_queue::FlushQueue;
+use super::FlushQueue;
 use super::isr_change_queue::IsrChangeQueue;
 use super::{Partition, TopicSettings};
 

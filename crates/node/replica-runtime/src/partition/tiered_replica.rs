@@ -2,16 +2,40 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::Waker;
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use parking_lot::{Mutex, MutexGuard};
 use record::planted::{self, Bug};
+use record::sync::AtomicI64;
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use storage::LogReader;
 use tier::{Manifest, ObjectName, Part, Place, ReplicaNote, TierError};
 
 use crate::remote_store::RemoteStore;
+
+/// The part of a partition that knows its records in tiered storage.
+pub struct RemoteTier {
+    /// `None` unless the partition is tiered.
+    pub(super) replica: ArcSwapOption<TieredReplica>,
+    /// A copy of the start in `replica`, which each response has; `i64::MAX` unless the partition is tiered.
+    pub(super) start: AtomicI64,
+}
+
+impl Default for RemoteTier {
+    fn default() -> RemoteTier {
+        RemoteTier { replica: ArcSwapOption::empty(), start: AtomicI64::new(i64::MAX) }
+    }
+}
+
+impl RemoteTier {
+    /// Returns the first offset in tiered storage; the largest offset unless the partition is tiered.
+    pub fn start(&self) -> Offset {
+        Offset(self.start.load(Ordering::Acquire))
+    }
+}
 
 /// The time that a follower gets to read the manifest and to fetch again.
 const SKIP_TIME: Duration = Duration::from_secs(5);

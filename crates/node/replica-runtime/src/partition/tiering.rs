@@ -10,11 +10,9 @@ use std::sync::{Arc, Weak};
 use std::task::Wake;
 use std::time::Duration;
 
-use arc_swap::ArcSwapOption;
 use config::TopicTiering;
 use deletion::Reason;
 use record::planted::{self, Bug};
-use record::sync::AtomicI64;
 use record::{LeaderEpoch, Offset, Timestamp, Uuid};
 use replica::{Assignment, Leadership, RestartAfterUploads, TieredLog};
 use storage::{AppendError, EarlierSegment, LogConfig, ProducerReplay, ReadError};
@@ -23,27 +21,6 @@ use tier::{Manifest, Place};
 use super::tiered_replica::{RemoteRecords, TieredReplica};
 use super::{Partition, PartitionAppendError};
 use crate::remote_store::RemoteStore;
-
-/// The part of a partition that knows its records in tiered storage.
-pub struct RemoteTier {
-    /// `None` unless the partition is tiered.
-    replica: ArcSwapOption<TieredReplica>,
-    /// A copy of the start in `replica`, which each response has; `i64::MAX` unless the partition is tiered.
-    start: AtomicI64,
-}
-
-impl Default for RemoteTier {
-    fn default() -> RemoteTier {
-        RemoteTier { replica: ArcSwapOption::empty(), start: AtomicI64::new(i64::MAX) }
-    }
-}
-
-impl RemoteTier {
-    /// Returns the first offset in tiered storage; the largest offset unless the partition is tiered.
-    pub fn start(&self) -> Offset {
-        Offset(self.start.load(Ordering::Acquire))
-    }
-}
 
 struct FetchWaker(Weak<Partition>);
 

@@ -12,9 +12,9 @@ use storage::{AppendOutcomes, LastShutdown, Log, LogDir};
 
 use super::*;
 use crate::partition::ChangedPartitions;
+use crate::partition::FlushQueue;
 use crate::partition::ack_point::AckCondition;
 use crate::partition::errors::PartitionAppendError;
-use crate::partition::flush_queue::FlushQueue;
 use crate::partition::log_lock::OutOfServiceLog;
 use crate::partition::testing::{THIS, assignment, fetched, follow, led_alone, without_role};
 

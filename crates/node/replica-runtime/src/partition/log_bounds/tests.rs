@@ -12,7 +12,7 @@ use record::{BatchBuilder, Compression, Uuid};
 use storage::{Log, LogConfig, LogDir};
 
 use super::*;
-use crate::partition::flush_queue::FlushQueue;
+use crate::partition::FlushQueue;
 use crate::partition::testing::led_alone;
 use crate::partition::{ChangedPartitions, ReadUpperBound};
 
