@@ -150,6 +150,9 @@ impl World {
         if refused > 0 {
             return Err(Violation(format!("{refused} partitions take no records at the end")));
         }
+
+        // A late request may have deleted a topic meanwhile.
+        let image = Arc::clone(self.history.newest().expect("a settled cluster has metadata"));
         let damaged = partitions(&image).filter(|(key, _, partition)| self.is_damaged(&image, *key, partition));
         self.report.damaged += damaged.count() as u64;
         self.check_records(&image)
